@@ -7,6 +7,7 @@
     study = lf.simulate_statistics(df, member_col="hospital")   # Table 1, curves, GLM, Cox
     fed = lf.simulate_network(clients, rounds=10)   # Flower clients, or PyTorch modules
     member = lf.open("ledgerfed-node")   # what a member of a real federation gets from its node
+    site = lf.consortium("ledgerfed-node")   # propose, approve and open its studies
 
 `init`, `invite`, `join`, `approve` and `up` found, join and run a node as the commands of those names do.
 A third party adds a model family: a class like `Family`, registered under the entry point group
@@ -29,6 +30,8 @@ _HOME = {
     "Basis": "exchange.Basis",
     "ChannelTerm": "exchange.ChannelTerm",
     "ConfigurationError": "errors.ConfigurationError",
+    "Consortium": "commands.consortium.Consortium",
+    "ConsortiumStudy": "commands.consortium.ConsortiumStudy",
     "Description": "tasks.statistics.results.Description",
     "Design": "exchange.Design",
     "Family": "models.Family",
@@ -64,6 +67,7 @@ _HOME = {
     "Windows": "protocol.configuration.Windows",
     "approve": "commands.functions.approve",
     "authenticate": "consensus.authenticate",
+    "consortium": "commands.consortium.Consortium",
     "decide": "consensus.decide",
     "deploy": "ledger.deploy",
     "init": "commands.functions.init",
@@ -73,7 +77,7 @@ _HOME = {
     "load_liver": "datasets.liver.load_liver",
     "load_transformer": "neural.forecast_model.load_transformer",
     "load_transit": "datasets.load_transit",
-    "open": "runtime.results.open_member",
+    "open": "commands.opening.open_directory",
     "open_store": "store.open_store",
     "run_rounds": "node.run_rounds",
     "simulate": "commands.simulate.simulate",
@@ -86,7 +90,7 @@ _HOME = {
     "verify_bundle": "audit.verify_bundle",
     "write_bundle": "audit.write_bundle",
 }
-__all__ = sorted(_HOME.keys() - {"approve", "init", "invite", "join", "open", "up"})
+__all__ = sorted(_HOME.keys() - {"approve", "consortium", "init", "invite", "join", "open", "up"})
 """What `from ledgerfed import *` gives; `open` and the commands stay out, as they would hide other names."""
 
 

@@ -3,6 +3,8 @@ from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.commands import functions as commands
+from ledgerfed.commands.consortium import Consortium, ConsortiumStudy
+from ledgerfed.commands.opening import open_directory
 from ledgerfed.commands.simulate import simulate
 from ledgerfed.compat.python.datasets import load_transit
 from ledgerfed.compat.python.deployment import deploy
@@ -19,7 +21,6 @@ from ledgerfed.neural.torch_client import TorchClient
 from ledgerfed.node import NodeAgent, Ports, run_rounds
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.runtime.progress import NodeEvent
-from ledgerfed.runtime.results import open_member
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
 from ledgerfed.store import open_store
@@ -39,6 +40,8 @@ __all__ = [
     "Basis",
     "ChannelTerm",
     "ConfigurationError",
+    "Consortium",
+    "ConsortiumStudy",
     "Description",
     "Design",
     "Family",
@@ -92,8 +95,9 @@ __all__ = [
 ]
 
 approve = commands.approve
+consortium = Consortium
 init = commands.init
 invite = commands.invite
 join = commands.join
 up = commands.up
-open = open_member  # noqa: A001
+open = open_directory  # noqa: A001

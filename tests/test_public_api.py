@@ -20,7 +20,8 @@ def test_every_public_name_exists_and_nothing_else_is_offered():
 
 
 def test_a_star_import_gives_every_name_but_those_that_would_hide_others():
-    assert set(dir(ledgerfed)) - set(ledgerfed.__all__) == {"approve", "init", "invite", "join", "open", "up"}
+    hiding = {"approve", "consortium", "init", "invite", "join", "open", "up"}
+    assert set(dir(ledgerfed)) - set(ledgerfed.__all__) == hiding
 
 
 def modules(package):

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.study_text import list_lines
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.protocol.task import NETWORK, TRANSFORMER
+from ledgerfed.protocol.task import CONSORTIUM, NETWORK, TRANSFORMER
 
 if TYPE_CHECKING:
     from ledgerfed.runtime.health.concerns import Concern
@@ -20,12 +21,16 @@ if TYPE_CHECKING:
 def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
     """Show the state now, and every single point of failure.
 
-    It reads only the node's directory, so it also works while the node or the chain is away.
+    It reads only the node's directory, so it also works while the node or the chain is away. In a consortium
+    it lists the studies, and what waits for this site.
 
     Example: ledgerfed status
+
+    Example: ledgerfed status --study sepsis
     """
     from ledgerfed.membership.secure_settings import mode_of
     from ledgerfed.runtime.health.status import read_status
+    from ledgerfed.store.study_folders import is_study
 
     found = read_status(directory)
     node = found.node
@@ -51,10 +56,16 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     if roster := found.file.config.roster:
         pairs = zip(found.file.names, roster, strict=False)
         document["roster"] = [{"member": name, **stake.document()} for name, stake in pairs]
+    if found.studies or task == CONSORTIUM:
+        document["studies"] = [one.document() for one in found.studies]
     of_fit: list[str] = []
     if found.file.config.has_descent:
         document["fit"], of_fit = _fit(directory, found)
-    emit(document, as_json=as_json, lines=_lines(found, of_fit))
+    if task == CONSORTIUM:
+        lines = _of_consortium(found)
+    else:
+        lines = _lines(found, of_fit, of_one_study=is_study(directory))
+    emit(document, as_json=as_json, lines=lines)
 
 
 def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[str]]:
@@ -74,7 +85,31 @@ def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[st
     return asdict(progress), [state, *findings]
 
 
-def _lines(found: Status, of_fit: Sequence[str] = ()) -> Iterator[str]:
+def _of_consortium(found: Status) -> Iterator[str]:
+    """Yield the status of a consortium without a root study, which has no rounds of its own."""
+    from ledgerfed.replay.words import namer
+    from ledgerfed.runtime.health.concerns import listed
+
+    node, file = found.node, found.file
+    contract = f"contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
+    yield f"{file.config.name}, a consortium: {contract}"
+    yield f"{len(file.places)} members: {', '.join(file.places)}."
+    if node is None:
+        yield "No node has noted down its state here; `ledgerfed up` starts it."
+    else:
+        block = f" at block {node.chain.block}" if node.chain and node.chain.block is not None else ""
+        silent = node.away.intersection(file.places.values()) if node.runs else ()
+        unheard = f" Not heard: {listed(silent, namer(file.names))}." if silent else ""
+        yield f"The node {'runs' if node.runs else 'stopped'}{block}.{unheard}"
+    yield from _studies(found)
+    yield from _sections(found)
+
+
+def _studies(found: Status) -> Iterator[str]:
+    yield from ("", "Studies:", *(f"  {line}" for line in list_lines(found.studies)))
+
+
+def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False) -> Iterator[str]:
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.membership.stakes import sizes_in_words
     from ledgerfed.network.peers_note import awaits_batch, sitting_out
@@ -84,6 +119,8 @@ def _lines(found: Status, of_fit: Sequence[str] = ()) -> Iterator[str]:
 
     node, file = found.node, found.file
     yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
+    if of_one_study:
+        yield from (f"The study's state is {one.state}: {one.detail}." for one in found.studies)
     if (task := file.config.task) is not None and task.is_plug_in:
         yield f"It runs the plug-in task {task.name!r}, version {task.version}."
     elif file.config.network is not None:
@@ -117,7 +154,15 @@ def _lines(found: Status, of_fit: Sequence[str] = ()) -> Iterator[str]:
         yield absent
     if node is not None and (held_back := node.note.get("held_back")):
         yield f"In this member's updates, {held_back}."
-    if node is not None or found.concerns:
+    if found.studies and not of_one_study:
+        yield from _studies(found)
+    yield from _sections(found)
+    if of_one_study:
+        yield "  The status without --study has those of the chain, the links and this directory."
+
+
+def _sections(found: Status) -> Iterator[str]:
+    if found.node is not None or found.concerns:
         yield from _section("Now", found.concerns, "Nothing holds the federation up.")
     yield from _section("Single points of failure", found.weak_points, "None that this node can see.")
 

@@ -5,110 +5,161 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Unpack
+from typing import Annotated, Any, Unpack
 
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import with_flags
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.flags import flag, with_flags
+from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ApproveKeywords, ProposeKeywords
-
-if TYPE_CHECKING:
-    from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.cli.study_text import NOT_TOLD, list_lines
+from ledgerfed.commands.keywords import ApproveKeywords, ColumnKeywords, ProposeKeywords, ReadingKeywords
+from ledgerfed.errors import ConfigurationError
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
 Name = Annotated[str, typer.Argument(help="The study's name, as `ledgerfed study list` has it.")]
 Table = Annotated[
     str, typer.Argument(help="Your table: CSV, Excel, Parquet or a database URL.", show_default=False)
 ]
+Data = Annotated[str, typer.Option(help="Your table, if it is not given as TABLE.", show_default=False)]
 Reason = Annotated[str, typer.Option(help="Why; all members can read it.", show_default=False)]
-
-
-def _tell(record: StudyRecord, *, as_json: bool) -> None:
-    document = {"name": record.name, "stage": record.stage, "task": record.proposal.task}
-    emit(document, as_json=as_json, lines=[f"{record.name}: {record.stage}"])
+Yes = Annotated[bool, typer.Option("--yes", help="Do not ask.")]
 
 
 @study_app.command("propose")
-@with_flags("name table purpose")
+@with_flags(
+    "name table purpose task privacy predecessor write file dry_run invite least days directory as_json",
+    ColumnKeywords,
+    ReadingKeywords,
+)
 def study_propose(
-    name: Name,
+    name: Annotated[str, typer.Argument(help="The new study's name: small letters, digits and -.")],
     table: Table = "",
-    purpose: Annotated[str, typer.Option(help="What the study is to find out.")] = "",
+    purpose: Annotated[str, typer.Option(help="What the study is to find out.", show_default=False)] = "",
+    write: Annotated[
+        Path | None, typer.Option(help="Write the settings into this file, and sign nothing.", dir_okay=False)
+    ] = None,
+    dry_run: Annotated[bool, typer.Option("--dry-run", help="Show the settings, and sign nothing.")] = False,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
     **given: Unpack[ProposeKeywords],
 ) -> None:
-    """Propose a study, and approve it with your own files.
+    """Propose a study, and approve it with your files.
 
-    Example: ledgerfed study propose riders north.csv --target riders --purpose "Plan the timetable"
+    The options for the task are those of `ledgerfed init`. All members see the settings. With --from, your
+    files are by default those of that study; --predictors, --modality and a plan add to what it has.
+
+    Example: ledgerfed study propose sepsis outcomes.csv --task risk --purpose "Find early signs of sepsis"
+
+    Example: ledgerfed study propose table1 patients.csv --task statistics --write table1.toml
+
+    Example: ledgerfed study propose table1 --file table1.toml --purpose "Describe the cohort"
+
+    Example: ledgerfed study propose sepsis-2 --from sepsis --predictors lactate --purpose "Add lactate"
     """
-    from ledgerfed.commands.studies import propose
+    from ledgerfed.commands.studies import draft, propose
 
-    _tell(propose(directory, name, table, purpose, given, TerminalReporter(as_json=False)), as_json=as_json)
+    tell = TerminalReporter(as_json=False)
+    if write is None and not dry_run:
+        made = propose(directory, name, table, purpose, given, tell)
+        _tell_signed(
+            directory, made.name, f"you have proposed {made.name!r}", as_json, made.document(), made.lines()
+        )
+        return
+    made = draft(directory, name, table, given, write, tell)
+    before = "" if made.predecessor is None else f" --from {made.predecessor}"
+    further = (
+        f"; edit {write}, and run `ledgerfed study propose {name} --file {write}{before} --purpose TEXT`"
+    )
+    emit(made.document(), as_json=as_json, lines=[*made.lines(), "nothing is signed" + further * bool(write)])
 
 
 @study_app.command("list")
 def study_list(
     directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False
 ) -> None:
-    """List the studies.
+    """List the studies, and what waits for this site.
 
     Example: ledgerfed study list
     """
-    from ledgerfed.membership.studies.book import StudyBook
+    from ledgerfed.runtime.studies.overview import node_runs, study_overview
 
-    records = StudyBook(directory).read().values()
-    rows = [{"name": one.name, "stage": one.stage, "task": one.proposal.task} for one in records]
-    emit({"studies": rows}, as_json=as_json, lines=(f"{one.name}: {one.stage}" for one in records))
+    studies, runs = study_overview(directory), node_runs(directory)
+    behind = [] if runs else ["your node does not run, so this list may be behind; `ledgerfed up` starts it"]
+    document = {"studies": [one.document() for one in studies], "node_runs": runs}
+    emit(document, as_json=as_json, lines=[*list_lines(studies), *behind])
 
 
 @study_app.command("show")
 def study_show(
-    name: Name, directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False
+    name: Name,
+    data: Annotated[
+        str, typer.Option(help="Your table, to find its patients in your other studies.", show_default=False)
+    ] = "",
+    series: options.SeriesColumn = None,
+    query: Annotated[str | None, flag(ColumnKeywords, "query")] = None,
+    sheet: options.Sheet = None,
+    task: Annotated[str | None, flag(ApproveKeywords, "task")] = None,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
 ) -> None:
-    """Show a study.
+    """Show a study, and what would leave this site.
 
-    Example: ledgerfed study show sepsis
+    Example: ledgerfed study show sepsis --data outcomes.csv
     """
-    from ledgerfed.membership.studies.book import StudyBook
+    from ledgerfed.commands.study_view import study_view
+    from ledgerfed.commands.values import source_of
+    from ledgerfed.runtime.studies.answering import Contribution
 
-    _tell(StudyBook(directory).named(name), as_json=as_json)
+    source = source_of(data, {"series": series, "query": query, "sheet": sheet})
+    brought = Contribution(source=source, task=task) if data else None
+    view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)
+    answer = f"To answer: `ledgerfed study approve {name} TABLE`, or `ledgerfed study decline {name}`"
+    emit(view.document(), as_json=as_json, lines=[*view.lines(), *[answer] * bool(view.summary.waits)])
 
 
 @study_app.command("approve")
-@with_flags("name table data")
+@with_flags("name table data modalities least yes directory as_json", ColumnKeywords, ReadingKeywords)
 def study_approve(
     name: Name,
     table: Table = "",
-    data: Annotated[str | None, typer.Option(help="Your table, if it is not given as TABLE.")] = None,
-    yes: Annotated[bool, typer.Option("--yes", help="You have read the study; do not ask.")] = False,
+    data: Data = "",
+    yes: Yes = False,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
     **given: Unpack[ApproveKeywords],
 ) -> None:
-    """Take part in a study with your own files.
+    """Take part in a study, or correct your files.
 
-    Example: ledgerfed study approve sepsis outcomes.csv --yes
+    It prints what `show` prints, and asks. The options for your files are those of `ledgerfed join`. Repeat
+    it, also after the start, to name another place of a file; what you do not name stays.
+
+    Example: ledgerfed study approve sepsis outcomes.csv --modality labs=labs.csv
+
+    Example: ledgerfed study approve sepsis --modality labs=/new/place/labs.csv
     """
     from ledgerfed.commands.studies import contribution_of
-    from ledgerfed.errors import ConfigurationError
-    from ledgerfed.runtime.studies.answering import approve_study
+    from ledgerfed.commands.study_view import study_view
+    from ledgerfed.runtime.studies.answering import approve_study, require_approvable
+    from ledgerfed.runtime.studies.site_view import site_view
 
+    if table and data:
+        raise ConfigurationError("name your table once: after the study's name, or with --data")
+    tell, is_member = TerminalReporter(as_json=False), require_approvable(directory, name)
+    brought = contribution_of(directory, name, table or data, given)
     if not yes:
-        raise ConfigurationError(f"read `ledgerfed study show {name}`, and add --yes")
-    brought = contribution_of(data or table, given)
-    _tell(approve_study(directory, name, brought, TerminalReporter(as_json=False)), as_json=as_json)
-
-
-def _answer(directory: Path, name: str, stance: str, reason: str, *, as_json: bool) -> None:
-    from ledgerfed.protocol.charter import Stance
-    from ledgerfed.runtime.studies.answering import answer_study
-
-    _tell(answer_study(directory, name, Stance(stance), reason), as_json=as_json)
+        for line in study_view(directory, name, tell, brought=brought, task=brought.task).lines():
+            say(line)
+        _confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
+    approve_study(directory, name, brought, tell)
+    site = site_view(directory, name, None, tell)
+    said = f"{name!r} uses these files from now on" if is_member else f"you have approved {name!r}"
+    unread = site.lines() if yes else ()
+    _tell_signed(directory, name, said, as_json, {"site": site.document()}, unread, is_signed=not is_member)
 
 
 @study_app.command("decline")
@@ -120,9 +171,11 @@ def study_decline(
 ) -> None:
     """Take no part in a study.
 
+    Until it starts, you can still approve it. Declining your own proposal withdraws it.
+
     Example: ledgerfed study decline sepsis --reason "Our consent form does not cover it"
     """
-    _answer(directory, name, "decline", reason, as_json=as_json)
+    _keep_out(directory, name, reason, as_json)
 
 
 @study_app.command("leave")
@@ -134,33 +187,104 @@ def study_leave(
 ) -> None:
     """Leave a study for good.
 
-    Example: ledgerfed study leave sepsis
+    Your node sends nothing more. What it has sent stays in the study's results.
+
+    Example: ledgerfed study leave sepsis --reason "Our ethics approval has ended"
     """
-    _answer(directory, name, "leave", reason, as_json=as_json)
-
-
-@study_app.command("close")
-def study_close(
-    name: Name,
-    reason: Reason = "",
-    directory: options.NodeDirectory = options.DEFAULT_NODE,
-    as_json: options.AsJson = False,
-) -> None:
-    """Vote to end a study.
-
-    Example: ledgerfed study close sepsis
-    """
-    _answer(directory, name, "close", reason, as_json=as_json)
+    _keep_out(directory, name, reason, as_json)
 
 
 @study_app.command("start")
 def study_start(
     name: Name, directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False
 ) -> None:
-    """Start your study with those who have approved so far.
+    """Start your study with those who have approved it.
+
+    A study starts by itself once all have answered, or its days are over. Nobody can enter it later.
 
     Example: ledgerfed study start sepsis
     """
     from ledgerfed.runtime.studies.answering import hurry_study
 
-    _tell(hurry_study(directory, name), as_json=as_json)
+    hurry_study(directory, name)
+    _tell_signed(directory, name, f"{name!r} waits for no further answer", as_json)
+
+
+@study_app.command("close")
+def study_close(
+    name: Name,
+    reason: Reason = "",
+    output: Annotated[
+        Path | None,
+        typer.Option("--output", "-o", help="Copy the final bundle to this file.", dir_okay=False),
+    ] = None,
+    erase: Annotated[bool, typer.Option("--erase", help="Erase what this site holds of the study.")] = False,
+    yes: Yes = False,
+    rpc: options.ChainFound = None,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+) -> None:
+    """End a study with a final bundle, or vote for it.
+
+    A quorum closes a study for all; a finished one closes at once for you. Before the start, its proposer
+    withdraws it so.
+
+    Example: ledgerfed study close sepsis -o sepsis.zip --erase
+    """
+    from ledgerfed.runtime.studies.closing import ERASES, close_study
+    from ledgerfed.runtime.studies.overview import node_runs, summary_named
+
+    summary_named(directory, name)
+    if erase and not yes:
+        _confirm(f"{ERASES} Erase {name!r}?")
+    closing = close_study(directory, name, reason=reason, erase=erase, output=output, rpc=rpc)
+    runs = node_runs(directory)
+    is_untold = not runs and closing.state not in ("root", "no part")
+    emit(
+        closing.document() | {"node_runs": runs},
+        as_json=as_json,
+        lines=[*closing.lines(), *[NOT_TOLD] * is_untold],
+    )
+
+
+def _keep_out(directory: Path, name: str, reason: str, as_json: bool) -> None:
+    from ledgerfed.membership.studies.record import Stage
+    from ledgerfed.protocol.charter import Stance
+    from ledgerfed.runtime.studies.answering import answer_study
+    from ledgerfed.runtime.studies.overview import Part, summary_named
+
+    record = answer_study(directory, name, Stance.DECLINE, reason)
+    if summary_named(directory, name).part is Part.LEFT:
+        said = f"you have left {name!r}; your node sends nothing more, and what it has sent stays"
+    else:
+        said = f"you have declined {name!r}" + ", and nothing runs on your data" * (
+            record.stage is not Stage.WITHDRAWN
+        )
+    _tell_signed(directory, name, said, as_json)
+
+
+def _tell_signed(
+    directory: Path,
+    name: str,
+    said: str,
+    as_json: bool,
+    more: Mapping[str, Any] | None = None,
+    before: Iterable[str] = (),
+    *,
+    is_signed: bool = True,
+) -> None:
+    """Print what was done, how the study stands now, and whether the others hear of it."""
+    from ledgerfed.runtime.studies.overview import node_runs, summary_named
+
+    study, runs = summary_named(directory, name), node_runs(directory)
+    lines = [*before, said, f"{name}: {study.state}; {study.detail}", *[NOT_TOLD] * (is_signed and not runs)]
+    emit({**(more or {}), **study.document(), "node_runs": runs}, as_json=as_json, lines=lines)
+
+
+def _confirm(question: str) -> None:
+    if sys.stdin is None or not sys.stdin.isatty():
+        raise ConfigurationError(f"{question} There is no terminal to ask at; add --yes if you agree")
+    sys.stderr.write(f"{question} [y/N] ")
+    sys.stderr.flush()
+    if sys.stdin.readline().strip().lower() not in ("y", "yes"):
+        raise ConfigurationError("nothing was signed or changed")

@@ -20,6 +20,7 @@ from ledgerfed.commands.founding import write_settings_of
 from ledgerfed.commands.keywords import InitKeywords, JoinKeywords, Place, UpKeywords
 from ledgerfed.commands.node import node_to_join, node_to_start
 from ledgerfed.commands.signature import with_keywords
+from ledgerfed.commands.values import file_errors
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.members.admission import approve_partners
@@ -42,13 +43,14 @@ def init(table: Place = "", **given: Unpack[InitKeywords]) -> tuple[str, ...]:
     `family` is the founder's own model family, by default "auto". With the `privacy` "secure-sum", nobody
     sees a member's update, only sums; an `epsilon` adds differential privacy to a risk model's.
     With a `client`, "file.py:name" in place of a table or "transformer" beside it, members train a network.
-    Installed plug-ins add further names of a `task`, and get the `options`.
+    Installed plug-ins add further names of a `task`, and get the `options`. A `consortium` has no table and
+    no task: its members propose studies later (`ledgerfed.consortium`).
     Raises:
         ConfigurationError: the `file` exists, or cannot be written.
         InvalidValueError: the table holds no series that can be forecast.
         NotFoundError: there is no such table.
     """
-    with _file_errors():
+    with file_errors():
         written = write_settings_of(table, given)
     return *written.table_notes, *written.choices
 
@@ -69,7 +71,7 @@ def invite(
         ConflictError: the federation is immutable, or `again` names a partner that was approved.
         NotFoundError: there is no such `file`.
     """
-    with _file_errors():
+    with file_errors():
         made = invite_partners(
             _private(directory), Path(file), [name], again=again, new_key=new_key, door=door
         )
@@ -94,7 +96,7 @@ def approve(
         ConflictError: the federation is immutable, or the key is another member's.
         WaitTimeoutError: the invitee did not ask in time.
     """
-    with _file_errors():
+    with file_errors():
         require_no_study(Path(directory))
         approve_partners(Path(directory), Path(file), [name], lambda *_: None, timeout=timeout, key=key)
 
@@ -113,7 +115,7 @@ def join(
     The event `key` has the fingerprint that the founder approves. In a risk federation, `data` has the
     outcomes, and the node also ends before the round `rounds` once the fit has converged. Where members
     train networks of their own, a `client` stands in place of `data`. If the federation's task is a plug-in,
-    `task` must name it: a node runs no plug-in that its member has not named.
+    `task` must name it: a node runs no plug-in that its member has not named. A consortium takes no `data`.
     Raises:
         InvalidValueError: the invitation is damaged, or the table does not fit the federation.
         ConfigurationError: the node runs already, or the directory is another member's.
@@ -169,7 +171,7 @@ def _controlled(stop: threading.Event | None, on_event: OnEvent | None) -> Itera
     if stop is not None:
         threading.Thread(target=_pass_on, args=(stop, control.stop), daemon=True).start()
     try:
-        with _file_errors(), suppress(Stopped):
+        with file_errors(), suppress(Stopped):
             yield control
     finally:
         control.stop.set()
@@ -179,12 +181,3 @@ def _pass_on(stop: threading.Event, node_stop: threading.Event) -> None:
     while not node_stop.is_set():
         if stop.wait(LOOK_SECONDS):
             node_stop.set()
-
-
-@contextmanager
-def _file_errors() -> Iterator[None]:
-    try:
-        yield
-    except OSError as error:
-        what = f"cannot use {error.filename}: {error.strerror}; make it accessible, or choose another place"
-        raise ConfigurationError(str(error) if error.filename is None else what) from error

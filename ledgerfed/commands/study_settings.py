@@ -1,46 +1,138 @@
-"""The settings of a new study, from the keywords of `study propose`: suggested by a table, or in a file."""
+"""The settings of a new study, from the keywords of `study propose`.
+
+They are suggested by a table, taken over from a predecessor, or read from a file. The first two also go
+through a file, so what is signed is what `--write` and `--file` would give.
+"""
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Final
 
 from ledgerfed.commands.founding import init_options_of
 from ledgerfed.commands.init import task_request
+from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.commands.keywords import ModelKeywords, Place, ProposeKeywords
+from ledgerfed.commands.own_files import OwnFiles, own_files
 from ledgerfed.commands.signature import declared
 from ledgerfed.commands.values import source_of
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.settings_file import read_study_settings
+from ledgerfed.membership.join_client import require_named
+from ledgerfed.membership.own_client import TRANSFORMER as BUILT_IN_CLIENT
+from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.protocol.task import FORECAST
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Written, write_proposal
+from ledgerfed.runtime.proposal import Proposal, Request, write_proposal
+from ledgerfed.runtime.storage.directory import JOINED
+from ledgerfed.runtime.studies.overview import summary_named
+from ledgerfed.runtime.studies.wording import root_settings
+from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.tasks.products import inputs_of
 
 UNWRITTEN: Final = Path("the file that --write makes")
 """What notes call the settings' file if the proposer has asked for none."""
 
 
-def study_settings(name: str, table: Place, given: ProposeKeywords, members: int, tell: Reporter) -> Written:
-    """Return the settings of a study of so many `members`, with notes; raises what `ledgerfed.init` does."""
-    if (file := given["file"]) is not None:
-        _require_only_file(table, given)
-        return Written(read_study_settings(Path(file), name, members), (), ())
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Asked:
+    """The study `name` of so many `members`, as the site in `home` asks for it with its `table`."""
+
+    home: Path
+    name: str
+    members: int
+    table: Place
+    given: ProposeKeywords
+    tell: Reporter
+
+
+def write_study_settings(asked: Asked, file: Path, called: Path) -> tuple[str, ...]:
+    """Write the settings into a new `file`, and return notes, in which it is `called` so.
+
+    It raises what `ledgerfed.init` raises.
+    """
+    given = asked.given
     wanted = replace(init_options_of(given), task=given["task"] or FORECAST, privacy=given["privacy"])
-    with TemporaryDirectory() as scratch:  # through a file, so that --write and --file give the same
-        path = Path(scratch, "study.toml")
-        source = source_of(table, given)
-        task, request = task_request(path, source, name, members, wanted, tell, of_study=True)
-        written = write_proposal(lambda asked: task.propose(replace(asked, file=UNWRITTEN)), request)
-        return Written(read_study_settings(path, name, members), written.table_notes, written.choices)
+    if given["predecessor"] is None:
+        source = source_of(asked.table, given)
+        task, request = task_request(
+            file, source, asked.name, asked.members, wanted, asked.tell, of_study=True
+        )
+        propose: Callable[[Request], Proposal] = task.propose
+    else:
+        propose, request = _successor(asked, given["predecessor"], wanted, file)
+    written = write_proposal(lambda request: propose(replace(request, file=called)), request)
+    notes = (*written.table_notes, *written.choices)
+    return tuple(note.replace("`ledgerfed config show`", "--dry-run") for note in notes)
 
 
-def _require_only_file(table: Place, given: ProposeKeywords) -> None:
-    usual = {key: option for key, (_, option) in declared(ModelKeywords).items()}
-    values = dict(given)
-    named = [option.name or key for key, option in usual.items() if values[key] not in (option.default, [])]
+def require_only_file(table: Place, given: ProposeKeywords) -> None:
+    """Raise ConfigurationError if a keyword says what the settings' file says."""
+    usual, values = {key: option for key, (_, option) in declared(ModelKeywords).items()}, dict(given)
+    named = [
+        option.name or key for key, option in usual.items() if values[key] not in (option.default, [], {})
+    ]
     named += [key for key in ("task", "privacy") if values[key] is not None]
     if table or named:
         what = "the table" if table else f"--{named[0].replace('_', '-')}"
-        raise ConfigurationError(f"{given['file']} has all settings and your files; put {what} there")
+        raise ConfigurationError(
+            f"{given['file']} has the settings and your files; leave {what} out, or put it there"
+        )
+
+
+def _successor(
+    asked: Asked, predecessor: str, wanted: InitOptions, file: Path
+) -> tuple[Callable[[Request], Proposal], Request]:
+    earlier, files = _earlier(asked, predecessor)
+    files = files.changed(source_of(asked.table, asked.given), wanted.modalities, wanted.client)
+    wanted = replace(wanted, task=earlier.task_name(), modalities=files.modalities, client=files.client)
+    if isinstance(earlier, NetworkDecisions) and (builtin := earlier.require_basis().builtin) is not None:
+        wanted = replace(
+            wanted, task=inputs_of(builtin), client=replace(wanted.client, client=BUILT_IN_CLIENT)
+        )
+    if asked.given["task"] not in (None, wanted.task, earlier.task_name()):
+        raise ConfigurationError(
+            f"{predecessor!r} runs the task {wanted.task!r}, and so does a study that starts from its "
+            "settings; leave --task out, or give the other task's settings with --file"
+        )
+    task, request = task_request(
+        file, files.source, asked.name, asked.members, wanted, asked.tell, of_study=True
+    )
+    privacy = _privacy(earlier, request.privacy, asked.members)
+    earlier = replace(
+        earlier,
+        name=asked.name,
+        members=asked.members,
+        privacy=privacy,
+        closed=False,
+        anchor_every=0,
+        anchor_chain="",
+    )
+    return lambda request: task.succeed(request, earlier), replace(request, privacy=privacy)
+
+
+def _earlier(asked: Asked, predecessor: str) -> tuple[Settings, OwnFiles]:
+    """Return a predecessor's settings, and the files that this site has brought to it."""
+    summary = summary_named(asked.home, predecessor)
+    if summary.is_root:
+        return root_settings(asked.home), own_files(asked.home)
+    record = StudyBook(asked.home).named(predecessor)
+    if not (record.folder / JOINED).exists():
+        require_named(record.proposal.task, asked.given["task"] and record.proposal.task)
+    return settings_of(record.proposal), own_files(record.folder)
+
+
+def _privacy(earlier: Settings, asked: SecureSettings | None, members: int) -> SecureSettings | None:
+    """Return the mode that is asked for, with the earlier terms of secure sums where they still apply."""
+    before = earlier.privacy
+    if asked is None or before is None:
+        return asked
+    if members < earlier.members:
+        before = replace(before, holders=None, min_members=None)
+    if asked.epsilon is None:
+        return before
+    return replace(asked, holders=before.holders, min_members=before.min_members, delta=before.delta)

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any
 
 from ledgerfed.commands.keywords import ClientKeywords, Place, PlanKeywords, TableKeywords
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.tables.source import Source
@@ -25,6 +27,16 @@ def client_of(given: ClientKeywords) -> OwnClient:
 def plan_of(given: PlanKeywords) -> NetworkPlan:
     """Return a network's plan; InvalidValueError: a value has no meaning."""
     return NetworkPlan.written(_among(given, PlanKeywords))
+
+
+@contextmanager
+def file_errors() -> Iterator[None]:
+    """Turn an OSError into the ConfigurationError that the command line would print."""
+    try:
+        yield
+    except OSError as error:
+        what = f"cannot use {error.filename}: {error.strerror}; make it accessible, or choose another place"
+        raise ConfigurationError(str(error) if error.filename is None else what) from error
 
 
 def _among(given: Mapping[str, Any], group: type) -> dict[str, Any]:

@@ -31,6 +31,10 @@ COMMANDS = (
     ("audit", "verify"),
     ("audit", "report"),
     *(("statement", name) for name in ("template", "sign", "show", "check")),
+    *(
+        ("study", name)
+        for name in ("propose", "list", "show", "approve", "decline", "leave", "start", "close")
+    ),
     ("version",),
 )
 
@@ -64,7 +68,7 @@ def test_every_command_has_help_and_speaks_json(command: tuple[str, ...]) -> Non
     assert command == ("version",) or "Example" in ended.out
 
 
-@pytest.mark.parametrize("group", ["", "audit", "config", "key", "owner", "statement"])
+@pytest.mark.parametrize("group", ["", "audit", "config", "key", "owner", "statement", "study"])
 def test_without_a_command_all_are_listed_in_whole_sentences(group: str) -> None:
     ended = called(*group.split())
     assert ended.code == 2

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from shutil import disk_usage
 from typing import Any, Final
 
+from ledgerfed.display.remedies import in_study
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
@@ -30,12 +31,17 @@ from ledgerfed.runtime.health.standing import (
     read_sight,
 )
 from ledgerfed.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
+from ledgerfed.runtime.studies.choosing import is_bare
+from ledgerfed.runtime.studies.condition import StudyState, study_condition
+from ledgerfed.runtime.studies.overview import DAMAGED, StudySummary, study_overview
 from ledgerfed.store.names import read_names
+from ledgerfed.store.study_folders import is_study, study_folders
 
 NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
 TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
+STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
 FULL_BYTES: Final = 1 << 18
@@ -53,6 +59,9 @@ TITLES: Final = {
     NODE_SITS_OUT: "This member sends no update.",
     DATA_UNREADABLE: "This member's node cannot read its data, and goes on with what it read before.",
     CHANGE_WAITS: "A change of members or rules waits.",
+    STUDY_FAILS: "A study fails at this site.",
+    STUDY_HELD_UP: "A study certifies no rounds.",
+    STUDY_WAITS: "A proposed study waits for this site's answer.",
 }
 """Each kind of concern in a sentence that names nobody."""
 _ABSENCES: Final = {
@@ -68,6 +77,8 @@ _FAILURES: Final = {
     "scored": "too few of the committee signed the same result in time",
     "disputed": "a dispute left too few on the committee",
 }
+_OF_ROUNDS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT, NODE_SITS_OUT)
+"""These do not concern a consortium without a root study, which has no rounds."""
 _ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
 
 
@@ -100,6 +111,86 @@ def concerns_in(
     `chain` and `standing` are what a server knows by itself, besides what the node has noted down. Why the
     member sits out concerns its data, so it is told only `at_home`.
     """
+    if is_study(home):
+        found = _of_study(home, chain, standing, at_home=at_home)
+    else:
+        found = (*_of_contract(home, chain, standing, at_home=at_home), *_of_studies(home, at_home=at_home))
+    found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
+    if disk_usage(home).free >= FULL_BYTES:
+        return found
+    remedy = (
+        "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
+    )
+    return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
+
+
+def _of_study(
+    folder: Path, chain: ChainSight | None, standing: LedgerSummary | None, *, at_home: bool
+) -> tuple[Concern, ...]:
+    """Return the concerns of one study, with remedies that name it; none once it has ended here."""
+    condition, name = study_condition(folder), folder.resolve().name
+    if condition.state in (StudyState.ELSEWHERE, StudyState.LEFT, StudyState.CLOSED):
+        return ()
+    found = _of_contract(folder, chain, standing, at_home=at_home)
+    if condition.node_runs:
+        found = tuple(one for one in found if one.kind != NODE_STOPPED)
+    reason = condition.reason.rstrip(".")
+    if condition.state is StudyState.FAILED:
+        remedy = (
+            f"Mend that; the node tries again by itself. `ledgerfed study approve {name} TABLE` corrects "
+            "where your files are."
+        )
+        found += (
+            _for_reader(Concern(STUDY_FAILS, f"It fails here: {reason}.", remedy, stops=True), at_home),
+        )
+    elif condition.state is StudyState.PAUSED:
+        remedy = f"Its results stay. `ledgerfed study close {name}` ends it, and a successor can go on."
+        found = (Concern(STUDY_HELD_UP, f"It is paused: {reason}.", remedy, stops=True), *found)
+    return tuple(
+        replace(one, what=in_study(one.what, name), remedy=in_study(one.remedy, name)) for one in found
+    )
+
+
+def _of_studies(home: Path, *, at_home: bool) -> Iterator[Concern]:
+    """Yield the worst of each study. Only one that fails here `stops`: the node and the others go on."""
+    try:
+        studies = study_overview(home) if study_folders(home) else ()
+    except LedgerFedError as error:
+        yield _for_reader(
+            Concern(STUDY_FAILS, "The studies cannot be read.", f"{error}.", stops=True), at_home
+        )
+        return
+    for study in (one for one in studies if not one.is_root):
+        if (concern := _worst_of(study)) is not None:
+            yield _for_reader(concern, at_home)
+
+
+def _worst_of(study: StudySummary) -> Concern | None:
+    named = f"The study {study.name!r}"
+    if study.state == DAMAGED:
+        return Concern(STUDY_FAILS, f"{named} is damaged here.", f"{study.detail}.", stops=True)
+    if study.waits is not None:
+        what = f"{named}, which {study.proposer} proposes, waits for this site's answer."
+        return Concern(STUDY_WAITS, what, f"`{study.waits}` says what it needs.", since=study.proposed_at)
+    own = _of_study(study.folder, None, None, at_home=True)
+    stopping = [one for one in own if one.stops and one.kind not in (NODE_STOPPED, CHAIN_AWAY)]
+    for one in stopping:
+        if one.kind == STUDY_FAILS:
+            return replace(one, what=f"{named}{one.what.removeprefix('It')}")
+    for one in stopping:
+        return replace(one, kind=STUDY_HELD_UP, what=f"{named} is held up. {one.what}", stops=False)
+    return None
+
+
+def _for_reader(concern: Concern, at_home: bool) -> Concern:
+    """Return a concern as it is `at_home`; elsewhere it names no study, file or reason."""
+    remedy = "`ledgerfed status` on its machine gives the reason."
+    return concern if at_home else Concern(concern.kind, TITLES[concern.kind], remedy, stops=concern.stops)
+
+
+def _of_contract(
+    home: Path, chain: ChainSight | None, standing: LedgerSummary | None, *, at_home: bool
+) -> tuple[Concern, ...]:
     motions: list[dict[str, Any]] = []
     unread: list[Concern] = []
     try:
@@ -114,13 +205,7 @@ def concerns_in(
         roster = None if node.standing is None else node.standing.roster
         is_told = any(one.stops for one in terms) or (roster is not None and bool(roster.halted_by))
         found += tuple(_of_this_member(node.note, at_home=at_home, is_told=is_told, is_needed=bool(roster)))
-    found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
-    if disk_usage(home).free >= FULL_BYTES:
-        return found
-    remedy = (
-        "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
-    )
-    return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
+    return tuple(one for one in found if one.kind not in _OF_ROUNDS) if is_bare(home) else found
 
 
 def concerns(

@@ -4,35 +4,47 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from shutil import disk_usage
+from typing import Final
 
-from ledgerfed.errors import NotFoundError
+from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.ledger.endpoint import endpoints
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.small_federation import caveats
+from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.replay.words import namer
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.health.concerns import Concern, concerns_in
 from ledgerfed.runtime.health.standing import NodeSight, read_sight
 from ledgerfed.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.runtime.storage.directory import remembered, require_home
+from ledgerfed.runtime.studies.overview import StudySummary, study_overview, summary_named
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
 from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import is_private
+from ledgerfed.store.study_folders import is_study, study_folders
+
+_OF_A_STUDY: Final = ("few-members", "owner", "committee", "min-updates", "fixed-roster")
+"""The other weak points are those of the consortium's chain, links and directory."""
 
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """A member's federation `file`, what its `node` last noted down, what is wrong now and what could be."""
+    """A member's federation `file`, what its `node` last noted down, what is wrong now and what could be.
+
+    `studies` are the consortium's, unless it has only its root study; of a study's folder, that study.
+    """
 
     file: FederationFile
     node: NodeSight | None
     concerns: tuple[Concern, ...]
     weak_points: tuple[Concern, ...]
+    studies: tuple[StudySummary, ...] = ()
 
 
 def read_status(home: Path) -> Status:
@@ -48,8 +60,25 @@ def read_status(home: Path) -> Status:
         file=file,
         node=node,
         concerns=concerns_in(home),
-        weak_points=weak_points(_dependencies(home, file, node), namer(file.names)),
+        weak_points=_weak_points(home, file, node),
+        studies=_studies(home, file),
     )
+
+
+def _weak_points(home: Path, file: FederationFile, node: NodeSight | None) -> tuple[Concern, ...]:
+    """Return those of a study's own members, or of the consortium, whose own contract may have no rounds."""
+    found = weak_points(_dependencies(home, file, node), namer(file.names))
+    if is_study(home):
+        return tuple(one for one in found if one.kind in _OF_A_STUDY)
+    return tuple(one for one in found if one.kind != "min-updates" or file.config.task_name != CONSORTIUM)
+
+
+def _studies(home: Path, file: FederationFile) -> tuple[StudySummary, ...]:
+    if is_study(home):
+        return (summary_named(home, home.resolve().name),)
+    with suppress(LedgerFedError):  # a concern says that
+        return study_overview(home) if file.config.task_name == CONSORTIUM or study_folders(home) else ()
+    return ()
 
 
 def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> Dependencies:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from enum import StrEnum
@@ -24,9 +25,13 @@ from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.runtime.health.standing import read_sight
 from ledgerfed.runtime.storage.directory import KEY, require_founded
+from ledgerfed.runtime.studies.condition import StudyState, study_condition
+from ledgerfed.runtime.studies.final_bundle import FINAL
 from ledgerfed.store.study_folders import STUDIES, consortium_home
 
-DAMAGED: Final = "damaged"
+DAMAGED, STOPPED, ERASED = "damaged", "stopped", "erased"
+"""The states besides those of a `Stage` and a `StudyState`."""
+_NEEDING_A_NODE: Final = (StudyState.STARTING, StudyState.RUNNING)
 
 
 class Part(StrEnum):
@@ -90,8 +95,8 @@ class StudySummary:
 
     @property
     def has_ended(self) -> bool:
-        """Whether it is closed or withdrawn."""
-        return self.state in (Stage.CLOSED, Stage.WITHDRAWN)
+        """Whether it is closed, withdrawn or erased."""
+        return self.state in (Stage.CLOSED, Stage.WITHDRAWN, ERASED)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, without the folder."""
@@ -168,7 +173,7 @@ def _of_record(
     summary = StudySummary(
         name=record.name,
         folder=record.folder,
-        state=record.stage,
+        state=str(record.stage),
         detail=_detail(record, part, answers, file),
         task=proposal.task,
         privacy=_privacy(proposal.settings),
@@ -185,23 +190,27 @@ def _of_record(
         predecessor=None if before is None else known.get(before, to_hex(before)),
         contract=None if study is None else to_hex(study.contract),
     )
-    return _with_rounds(summary) if record.runs_at(own) else summary
+    if record.is_erased:
+        return replace(summary, state=ERASED, detail="this site has erased all but the signed documents")
+    has_run = record.runs_at(own) or (record.folder / FOUNDED).exists()
+    return _with_rounds(summary) if has_run else summary
 
 
 def _with_rounds(summary: StudySummary) -> StudySummary:
-    """Return the summary of a study that runs at this site, with how its rounds go."""
-    if not (summary.folder / FOUNDED).exists():
-        return replace(summary, state="starting", detail="this site's node has not taken it up yet")
-    try:
-        summary = replace(summary, members=tuple(read_federation_file(summary.folder / FOUNDED).places))
-    except LedgerFedError as error:
-        return replace(summary, state=DAMAGED, detail=str(error))
-    node = read_sight(summary.folder)
-    last = node.standing.last_certified if node and node.standing else None
-    detail = f"round {last} is certified" if last else "no round is certified yet"
-    return replace(
-        summary, state="running" if node and node.runs else "stopped", detail=detail, last_round=last
-    )
+    """Return the summary of a study that has started with this site, with how its rounds go."""
+    condition, folder = study_condition(summary.folder), summary.folder
+    if (folder / FOUNDED).exists():
+        with suppress(LedgerFedError):  # its condition has that error
+            summary = replace(summary, members=tuple(read_federation_file(folder / FOUNDED).places))
+    state = STOPPED if condition.state in _NEEDING_A_NODE and not condition.node_runs else condition.state
+    last = condition.last_round
+    said = [
+        *[summary.detail] * (summary.part is Part.LEFT),
+        *["this site's node does not run"] * (state == STOPPED),
+        condition.reason or (f"round {last} is certified" if last else "no round is certified"),
+        *[f"its final bundle is {folder / FINAL}"] * (state == Stage.CLOSED and (folder / FINAL).exists()),
+    ]
+    return replace(summary, state=str(state), detail="; ".join(said), last_round=last)
 
 
 def _privacy(settings: str) -> str | None:

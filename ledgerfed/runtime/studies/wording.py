@@ -1,0 +1,48 @@
+"""A study's settings in words, and what differs from those of its predecessor."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict
+from pathlib import Path
+
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.membership.door_note import read_door_note
+from ledgerfed.membership.secure_settings import mode_of
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_words import in_words
+from ledgerfed.membership.studies.genesis import settings_of
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.studies.disclosing import may_load
+from ledgerfed.runtime.task import task_named
+
+
+def settings_in_words(settings: Settings) -> dict[str, str]:
+    """Return finished settings by subject; that loads their task."""
+    privacy = {} if settings.privacy is None else asdict(settings.privacy)
+    own = task_named(settings.task_name()).settings_in_words(settings)
+    first = {"task": settings.task_name(), "privacy": mode_of(settings.privacy)}
+    return first | in_words(privacy) | own | first
+
+
+def proposed_in_words(record: StudyRecord, named: str | None = None) -> dict[str, str]:
+    """Return a proposal's settings by subject; as they are written, unless their task can be loaded."""
+    try:
+        if may_load(record, named):
+            return settings_in_words(settings_of(record.proposal))
+        document = json.loads(record.proposal.settings)
+    except (LedgerFedError, ValueError, RecursionError) as error:
+        return {"unreadable": str(error)}
+    return in_words(document if isinstance(document, dict) else {"settings": document})
+
+
+def root_settings(home: Path) -> Settings:
+    """Return the settings in force of the root study; NotFoundError: this site has not kept them."""
+    file, note = require_founded(home), read_door_note(home)
+    if note is None:
+        raise NotFoundError(
+            f"{home} has not kept the settings of {file.config.name!r}; run its node once while the "
+            "founder's runs"
+        )
+    return note.decisions.in_force(file.config, len(file.places))
