@@ -16,7 +16,9 @@ Rules:
 - if its journal also lacks its update in the last certified round, or comes from a backup, it signs nothing
   new in the current round, whatever the peers answer; then it goes on;
 - if the chain was restored from the backup too, rounds are repeated in which the node may have signed. It
-  signs nothing until one was certified without it: from then on the history differs from the lost one;
+  signs nothing until one was certified without it: from then on the history differs from the lost one.
+  Where no round is certified without it, it sits out the next round instead: the others have given the
+  blocks back up to the last round that they saw begin;
 - an upgrade does not make it sit out again (`node.restore_mark`).
 """
 
@@ -41,6 +43,8 @@ from ledgerfed.node.witnesses import Witnesses
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.quorum import quorum
+from ledgerfed.protocol.update import Exchange
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
@@ -117,6 +121,8 @@ class Recovery:
         until = "with the next"
         if self._restored is not None and self._restored.with_chain and self._may_replay_rounds():
             until = f"once the others have certified a round after round {self._restored.round}"
+            if self._is_indispensable():
+                until = f"after round {self._restored.round + 1}"
         what = f"this node's directory may lack what it has signed in this round; it goes on {until}"
         self._reporter.hindered(IN_DOUBT, what)
         self._reporter.note(SIT_OUT, what, opened_at)
@@ -139,8 +145,17 @@ class Recovery:
         view, restored = self._chain.view, self._restored
         if restored is None:
             return False
+        if restored.with_chain and self._is_indispensable():
+            return view.round <= restored.round + 1
         certified = view.certified[-1].round if view.certified else 0
         return view.round <= restored.round or (restored.with_chain and certified <= restored.round)
+
+    def _is_indispensable(self) -> bool:
+        """Return whether every round needs this member's signature, or its update."""
+        epoch, index = self._chain.view.epoch, self._chain.index
+        others = [member for member in epoch.present if member != index]
+        can_certify = quorum(epoch.committee).is_met(others) and epoch.enough_updates.is_met(others)
+        return not can_certify or self._chain.config.exchange is Exchange.SUM
 
     def _has_forgotten_an_update(self) -> bool:
         """Return whether the journal lacks, or may lack, this node's update in the last certified round."""
