@@ -14,8 +14,9 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.passphrase import VARIABLE, WAYS, passphrase_for
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, require_home
+from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, remembered, require_home
 from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.store.study_folders import consortium_home, study_folders
 
 AFTER_RESTORE: Final = (
     "no value may enter two secure sums, and a backup does not know what was sent after it. So a restored "
@@ -26,6 +27,11 @@ AFTER_RESTORE_IN_DESCENT: Final = (
     "a patient or machine enters a limited number of fits, and a backup does not know what was sent after "
     "it. So a restored node counts all that it has at its first start as used in every fit so far, and sits "
     "out a fit that is under way. It still holds shares and gets the model"
+)
+LATER_STUDIES: Final = (
+    "studies and answers since the backup come back from the other members. Name your files again for a "
+    "study that you have approved since (`ledgerfed study approve NAME TABLE`); it then goes on as a "
+    "restored one. Repeat any `withdraw`, `study leave` or `study close` since the backup before you start"
 )
 PassphraseFile = Annotated[
     Path | None,
@@ -51,6 +57,7 @@ def backup(
     """
     from ledgerfed.runtime.storage.backup import kinds, write_backup
 
+    directory = consortium_home(directory)
     require_spared(node_inputs(directory, file), [output])
     require_spared([passphrase_file], [output])
     if no_passphrase and passphrase_file is not None:
@@ -121,6 +128,7 @@ def _restored(home: Path, address: str, names: list[str], decisions: Path | None
     yield f"the key is that of {address}; stop the old node first if it still runs"
     yield "the node signs nothing new in the round under way, since the old one may have; then it goes on"
     yield from _about_sums(home)
+    yield from _about_studies(home)
     if JOINED in names:
         yield f"start it with: ledgerfed up --dir {home}"
         return
@@ -139,14 +147,41 @@ def _restored(home: Path, address: str, names: list[str], decisions: Path | None
 
 
 def _about_sums(home: Path) -> Iterator[str]:
+    """Yield what a restore means for the secure sums of a directory, and for those of its studies."""
+    concerned: dict[str, list[str]] = {}
+    for folder in study_folders(home):
+        if note := _note_on_sums(folder):
+            concerned.setdefault(note, []).append(folder.name)
+    if note := _note_on_sums(home):
+        yield note
+    yield from (f"{', '.join(names)}: {note}" for note, names in concerned.items())
+
+
+def _note_on_sums(directory: Path) -> str | None:
     from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 
-    path = home / FOUNDED
-    with suppress(
-        ConfigurationError
-    ):  # a backup of a damaged directory is still one; `up` says what is wrong
+    path = directory / FOUNDED
+    with suppress(ConfigurationError):  # a damaged directory is backed up too; `up` says what is wrong
         if path.exists() and (config := read_federation_file(path).config).privacy is not None:
-            yield AFTER_RESTORE_IN_DESCENT if config.has_descent else AFTER_RESTORE
+            return AFTER_RESTORE_IN_DESCENT if config.has_descent else AFTER_RESTORE
+    return None
+
+
+def _about_studies(home: Path) -> Iterator[str]:
+    """Yield which files of studies are not on this machine, and what becomes of later studies."""
+    from ledgerfed.protocol.task import CONSORTIUM
+    from ledgerfed.runtime.storage.task_files import task_name_in
+
+    folders = study_folders(home)
+    for folder in folders:
+        with suppress(ConfigurationError):  # `up` says what is damaged
+            startup = remembered(folder)
+            places = () if startup is None else (startup.source.place, *startup.modalities.values())
+            if lost := [one for one in places if one and "://" not in one and not Path(one).exists()]:
+                again = f"ledgerfed study approve {folder.name} TABLE --dir {home}"
+                yield f"{folder.name}: there is no {', '.join(lost)}; name its files again with: {again}"
+    if folders or task_name_in(home) == CONSORTIUM:
+        yield LATER_STUDIES
 
 
 def _decisions_beside(home: Path, name: str) -> Path:

@@ -43,6 +43,7 @@ def invite(
     from ledgerfed.pins import split_pin
     from ledgerfed.protocol.task import STATISTICS
     from ledgerfed.runtime.members.inviting import invite_partners
+    from ledgerfed.runtime.members.leaving import studies_of
     from ledgerfed.runtime.storage.task_files import task_name_in
 
     invitations = invite_partners(
@@ -53,6 +54,14 @@ def invite(
     for name in names:
         if guests[name].approved and guests[name].replaces is None:
             say(f"{name} has joined already; another partner needs a name of its own, a lost key --new-key.")
+    studies = {name: studies_of(directory, name) for name in names} if new_key else {}
+    for name, lost in studies.items():
+        if lost:
+            say(
+                f"{name} is in {', '.join(lost)} with its lost key. Once the new key is approved, the other "
+                "members remove it there, and its results stay; the new key takes part in later studies, "
+                f"such as successors. To stay in them, {name} restores a backup instead."
+            )
     if not as_json:
         is_study = task_name_in(directory, [file]) == STATISTICS
         further = "" if is_study else ", and --modality for each further file, or else its own --client"
@@ -60,4 +69,4 @@ def invite(
             f"Send each partner its line; the partner adds its own table{further}. It must reach "
             f"{split_pin(invitations[names[0]].url)[0]}.\n"
         )
-    emit({"invitations": lines}, as_json=as_json, lines=lines.values())
+    emit({"invitations": lines, "leaves_studies": studies}, as_json=as_json, lines=lines.values())

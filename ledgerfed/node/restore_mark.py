@@ -44,6 +44,12 @@ def restored_here(chain: ChainView, journal: Journal, mark: Restored) -> Restore
     return replace(mark, round=last, with_chain=with_chain)
 
 
+def started_by(journal: Journal, federation: Federation, restore: int) -> int | None:
+    """Return a block by which the node had started after the restore of this number; None if it has not."""
+    data = journal.recall(federation, 0, restore, _STEP)
+    return None if data is None else int(_ENTRY.unpack(data)[1])
+
+
 def _last_in_doubt(chain: ChainView, journal: Journal, mark: Restored) -> int:
     view, link = chain.view, chain.config.predecessor
     if link is None or view.genesis is None:

@@ -63,8 +63,8 @@ class Format:
 RULES: Final = Format("rules", 7)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 4)
-DIRECTORY: Final = Format("directory", 3)
-BACKUP: Final = Format("backup", 2)
+DIRECTORY: Final = Format("directory", 4)
+BACKUP: Final = Format("backup", 3)
 FEDERATION_FILE: Final = Format("federation", 1)
 FORMATS: Final = {
     "rules": RULES,

@@ -88,6 +88,14 @@ class Journal:
             number = (connection.execute(_LAST_RESTORE).scalar() or 0) + 1
             insert_new(connection, journal, _restore(number, "restored") | {"data": bytes((with_chain,))})
 
+    def last_restore(self) -> tuple[int, bool] | None:
+        """Return the `number` and `with_chain` of the last restore, None if there was none."""
+        with self._database.read() as connection:
+            if (number := connection.execute(_LAST_RESTORE).scalar()) is None:
+                return None
+            chain = select(journal.c.data).where(_where(_restore(number, "restored")))
+            return number, connection.execute(chain).scalar_one() == b"\1"
+
     def awaits_start(self) -> bool:
         """Return whether the journal comes from a backup, and its node has not run since."""
         with self._database.read() as connection:

@@ -16,7 +16,7 @@ CODE = {
     3: "a02e4c0f943b504de72e473d64c5331c6bb542bd9d740300fda59c324a0a49e1",
 }
 """Add a line for a new contract, and keep its predecessor's artifact; never change one."""
-SCHEMAS = {1: "0003", 2: "0006", 3: "0007"}
+SCHEMAS = {1: "0003", 2: "0006", 3: "0007", 4: "0007"}
 
 
 def test_each_version_of_the_contract_has_one_code():
@@ -36,9 +36,9 @@ def test_another_schema_is_another_version_of_the_directory():
 
 
 def test_the_command_prints_every_version():
-    expected = {"rules": 7, "contract": 3, "bundle": 4, "node_directory": 3, "backup": 2, "protocol": "LFR-2"}
+    expected = {"rules": 7, "contract": 3, "bundle": 4, "node_directory": 4, "backup": 3, "protocol": "LFR-2"}
     assert called("version", "--json").document.items() >= expected.items()
-    assert "\nnode directory 3\n" in called("version").out
+    assert "\nnode directory 4\n" in called("version").out
 
 
 def test_a_format_reads_its_earlier_versions_and_asks_for_an_upgrade_for_later_ones():

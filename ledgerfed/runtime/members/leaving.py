@@ -1,4 +1,4 @@
-"""What a member's removal does to the plan of a fixed roster, as far as a node's directory can tell.
+"""What a member's removal does to studies and to a fixed roster's plan, as far as a directory can tell.
 
 Internal: it may change in any release.
 """
@@ -10,12 +10,23 @@ from pathlib import Path
 from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.errors import ConflictError, NotFoundError
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.secure.cohort import has_shown
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import progress_of
+from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.summing import SummingTask
 from ledgerfed.runtime.task import task_for
 from ledgerfed.store import open_store
+
+
+def studies_of(directory: Path, name: str) -> list[str]:
+    """Return the names of the studies under way that have a member's present key."""
+    file = founded(directory)
+    if file is None or name not in file.places:
+        return []
+    address = file.addresses[file.places[name]]
+    return [record.name for record in StudyBook(directory).read().values() if record.runs_at(address)]
 
 
 def effect_on_plan(directory: Path, file: FederationFile, index: int, *, may_halt: bool) -> tuple[str, ...]:

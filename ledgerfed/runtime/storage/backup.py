@@ -7,6 +7,9 @@ passphrase it is encrypted as it is written (`backup_cipher`).
 The old node may have signed more after the backup was made, and whoever signs two different statements is
 expelled. So the journal is marked when it is unpacked, and the node signs nothing new in a round in which
 that could happen (`node.recovery`).
+
+Each study's folder is treated like the directory. A backup with studies has version 3: an earlier release
+would restore their journals without the mark.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path, PurePosixPath
 from typing import IO, Final, cast
 
@@ -33,10 +37,11 @@ from ledgerfed.errors import (
     NotFoundError,
 )
 from ledgerfed.files import disk_full, is_same_file, replace_file, sync_file
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.task import BUILT_IN
+from ledgerfed.protocol.task import BUILT_IN, CONSORTIUM
 from ledgerfed.protocol.versions import BACKUP
 from ledgerfed.runtime.storage.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
 from ledgerfed.runtime.storage.directory import (
@@ -48,7 +53,7 @@ from ledgerfed.runtime.storage.directory import (
     remembered,
 )
 from ledgerfed.runtime.storage.member_record import remembered as member_data
-from ledgerfed.runtime.storage.task_files import DirectoryTasks, tasks_of
+from ledgerfed.runtime.storage.task_files import DirectoryTasks, task_name_in, tasks_of
 from ledgerfed.runtime.task import task_named
 from ledgerfed.store import open_store
 from ledgerfed.store.blobs import DRAFTS
@@ -56,10 +61,12 @@ from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.directory_version import MARKER, require_known, version_in
 from ledgerfed.store.last_backup import note_backup
+from ledgerfed.store.study_folders import STUDIES
 
-FORMAT: Final = BACKUP.name
 FIRST_RELEASED: Final = 2
 """No release wrote backups of an earlier version."""
+FORMAT: Final = BACKUP.named(FIRST_RELEASED)
+"""That of a backup without studies."""
 ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
 DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
 _LEFT_OUT: Final = (
@@ -72,8 +79,9 @@ _LEFT_OUT: Final = (
     CHAIN_COPY,
     PEERS,
     CLIENT_LOG,
+    STUDIES,
 )
-"""What a new node makes or gets from others; the chain's database is copied in its own way."""
+"""What a new node makes or gets from others; the chain and the studies are copied in their own ways."""
 _SALTS: Final = slice(16, 24)
 """Of the head of a write-ahead log: random numbers that change when it begins anew."""
 _log = logging.getLogger(__name__)
@@ -95,6 +103,8 @@ def write_backup(
     tasks = tasks_of(home, [decisions])
     if tasks.failure is not None:
         _log.warning("the backup lacks any hidden files and stored models of the task: %s", tasks.failure)
+    studies = _studies_in(home)
+    about = {"format": BACKUP.name if studies else FORMAT, "address": address}
     with (
         _room_for(output),
         tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as beside,
@@ -107,8 +117,10 @@ def write_backup(
                 nullcontext(file) if passphrase is None else _encrypting(file, passphrase) as stream,
                 zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
             ):
-                archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
-                for name, path in _files(tasks, Path(scratch)):
+                archive.writestr(ABOUT, json.dumps(about, indent=1))
+                for name, path in chain(
+                    _files(tasks, Path(scratch)), _files_of_studies(studies, Path(scratch))
+                ):
                     if not is_same_file(path, output):
                         _add(archive, name, path)
                 if not (home / JOINED).exists() and decisions.exists():
@@ -169,6 +181,8 @@ def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
         CHAIN: "the chain",
     }
     yield from (kind for name, kind in words.items() if name in names)
+    if studies := {name.split("/")[1] for name in names if name.startswith(f"{STUDIES}/")}:
+        yield f"the {'study' if len(studies) == 1 else 'studies'} {' and '.join(sorted(studies))}"
     tasks = map(task_named, BUILT_IN) if home is None else tasks_of(home, [home / DECISIONS]).tasks
     yield from dict.fromkeys(kind for task in tasks for kind in task.describe_files(names))
 
@@ -221,11 +235,31 @@ def _add(archive: zipfile.ZipFile, name: str, path: Path) -> None:
     try:
         archive.write(path, HOME + name)
     except FileNotFoundError:
-        if not name.startswith("blobs/"):  # a running node lets old shards go
+        if not name.startswith(("blobs/", f"{STUDIES}/")):  # old shards go, and a study may be erased
             raise
 
 
-def _files(tasks: DirectoryTasks, scratch: Path) -> Iterator[tuple[str, Path]]:
+def _studies_in(home: Path) -> list[Path]:
+    """Return the folders of a directory's studies, also damaged ones, and no drafts."""
+    return [one for one in sorted(home.glob(f"{STUDIES}/*")) if one.is_dir() and not one.name.startswith(".")]
+
+
+def _files_of_studies(folders: Iterable[Path], scratch: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the files of studies as `_files` does; a damaged journal costs no other file."""
+    for folder in folders:
+        has_run = (folder / FOUNDED).exists()  # another member's proposal loads no task
+        tasks = tasks_of(folder) if has_run else DirectoryTasks(folder, ())
+        if tasks.failure is not None:
+            lacks = "the backup lacks any hidden files and stored models of the study %s: %s"
+            _log.warning(lacks, folder.name, tasks.failure)
+        own_scratch = Path(tempfile.mkdtemp(dir=scratch))
+        for name, path in _files(tasks, own_scratch, may_be_damaged=True):
+            yield f"{STUDIES}/{folder.name}/{name}", path
+
+
+def _files(
+    tasks: DirectoryTasks, scratch: Path, *, may_be_damaged: bool = False
+) -> Iterator[tuple[str, Path]]:
     """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
     home = tasks.home
     tops = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT)
@@ -234,7 +268,12 @@ def _files(tasks: DirectoryTasks, scratch: Path) -> Iterator[tuple[str, Path]]:
     plain = lasting | dict(_below(home, tasks.files()))
     yield from plain.items()
     if (home / DATABASE).exists():
-        yield DATABASE, _copied(home / DATABASE, scratch)
+        try:
+            yield DATABASE, _copied(home / DATABASE, scratch)
+        except sqlite3.DatabaseError as error:
+            if not may_be_damaged or isinstance(error, sqlite3.OperationalError):  # such as a full disk
+                raise
+            _log.warning("the backup lacks the damaged journal %s: %s", home / DATABASE, error)
     if (home / CHAIN).exists():
         yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
     yield from ((name, path) for name, path in _newest_model(tasks) if name not in plain)
@@ -259,7 +298,7 @@ def _is_passing(path: Path) -> bool:
 
 
 def _newest_model(tasks: DirectoryTasks) -> Iterator[tuple[str, Path]]:
-    """Yield the last model, the manifests in the member's record, and the blobs that its task keeps.
+    """Yield the last model, the manifests in the member's record, a charter, and what its task keeps.
 
     A restored node needs them before it has met the others again.
     """
@@ -268,6 +307,9 @@ def _newest_model(tasks: DirectoryTasks) -> Iterator[tuple[str, Path]]:
     with suppress(NotFoundError):
         data = member_data(home)
         digests += data.model, *data.manifests.values()
+    with suppress(LedgerFedError):
+        if charter := read_federation_file(home / FOUNDED).config.charter:
+            digests.append(to_hex(charter))
     for task in tasks.tasks:
         with suppress(LedgerFedError):  # a backup of a damaged directory is still one
             digests += map(to_hex, task.kept_blobs(home))
@@ -346,12 +388,19 @@ def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
 
 
 def _settle(draft: Path, data: str | None, listen: str | None, moved: Places) -> None:
-    """Mark the journal, and note where a partner's table and its node are now."""
+    """Mark the journals, and note where a partner's table and its node are now."""
     has_chain = (draft / CHAIN).exists()
-    with open_store(draft) as store:
-        store.journal.mark_restored(with_chain=has_chain)
+    begun = (one for one in _studies_in(draft) if (one / FOUNDED).exists() or (one / DATABASE).exists())
+    for directory in (draft, *begun):  # `runtime.studies.restored` marks those that begin later
+        with open_store(directory) as store:
+            store.journal.mark_restored(with_chain=has_chain)
     if has_chain:
         (draft / BEHIND).touch()
+    if (data or moved) and task_name_in(draft) == CONSORTIUM:
+        raise ConfigurationError(
+            "each study of a consortium has files of its own; leave out --data and --modality, and name "
+            "those that have moved with `ledgerfed study approve NAME TABLE` afterwards"
+        )
     startup = remembered(draft)
     if startup is None:
         if moved:

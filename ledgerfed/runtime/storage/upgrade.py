@@ -8,11 +8,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.record import Stage
+from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.runtime.storage import moving
@@ -21,6 +24,7 @@ from ledgerfed.runtime.storage.first_directory import FIRST_LOCK, first_lock
 from ledgerfed.runtime.storage.workspace import chain_of
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed.store.study_folders import consortium_home
 
 DEFAULT_FEDERATION: Final = Path("federation.json")
 
@@ -55,8 +59,10 @@ def upgrade_directory(
 
     Raises:
         ConfigurationError: the node runs, or `federation` is another federation's file.
+        ConflictError: the member has a part in a study that is not over.
         VerificationError: the old history, or the link to it, does not verify.
     """
+    directory = consortium_home(directory)
     old = require_founded(directory, rpc)
     path, given = _given(federation, old, directory)
     later = [read_federation_file(name) for name in following]
@@ -71,6 +77,7 @@ def upgrade_directory(
         ledger = LedgerGateway.connect(url, place.contract, chain_id=place.chain_id, mine_on_demand=is_demo)
         if ledger.contract == NEWEST_CONTRACT:
             return Upgraded(old, moved=False)
+        require_no_open_study(directory)
         new = given
         bundle = kept = None
         if not moving.continues(given, old):
@@ -87,6 +94,30 @@ def upgrade_directory(
                 write_federation_file(path, new)
         moving.follow(store, url, old, new, path)
     return Upgraded(new, moved=True, path=path, bundle=bundle, kept=kept)
+
+
+def require_no_open_study(directory: Path) -> None:
+    """Raise ConflictError if a member has a part in a study, or is asked for one.
+
+    Its documents are signed for the present contract, and nodes on the next one would refuse them.
+    """
+    records = StudyBook(directory).read().values()
+    if not records:
+        return
+    member = own_signer(directory).address
+    remedies = []
+    for record in records:
+        is_offered = record.stage is Stage.PROPOSED and record.stance_of(member) is Stance.APPROVE
+        if record.runs_at(member):
+            remedies.append(f"`ledgerfed study close {record.name}` (or `leave`)")
+        elif is_offered or record.waits_for(member):
+            verb = "close" if member == record.proposal.author else "decline"
+            remedies.append(f"`ledgerfed study {verb} {record.name}`")
+    if remedies:
+        raise ConflictError(
+            "studies are signed for the federation's present contract, and cannot move to another; nothing "
+            f"was changed. End them first while the nodes run: {', '.join(remedies)}. Their results stay"
+        )
 
 
 def _own_payer(directory: Path, old: FederationFile, ledger: LedgerGateway) -> Signer:

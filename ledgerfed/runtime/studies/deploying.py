@@ -22,6 +22,7 @@ from ledgerfed.runtime.progress import tell_caveats
 from ledgerfed.runtime.running import Running
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.studies.reporting import StudyReporter
+from ledgerfed.runtime.studies.restored import mark_if_in_doubt
 from ledgerfed.store.blobs import BlobStore
 
 CHOSEN: Final = "charter.chosen"
@@ -89,6 +90,7 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     )
     BlobStore(folder / "blobs").put(charter.to_bytes())
     TermsFile(folder).join(MemberTerms.of(config))
+    mark_if_in_doubt(running.store.journal, running.setup.file.federation, folder, start.block)
     write_federation_file(folder / FOUNDED, file)
     for name in (CHOSEN, KEPT):
         (folder / name).unlink(missing_ok=True)
