@@ -19,9 +19,9 @@ BEHIND: Final = "chain.behind"
 FORMER_CHAIN: Final = "devnet.before-move-"
 """With a move's number, the folder in which a former host keeps its chain; nothing reads it."""
 FILE: Final = "chain.url"
-PLACE, BALLOT = "chain.place", "chain.vote"
+PLACE, BALLOT, WAIVER = "chain.place", "chain.vote", "chain.waiver"
 VERSION: Final = 1
-"""Of those two files."""
+"""Of those three files."""
 _Record = TypeVar("_Record")
 
 
@@ -53,6 +53,14 @@ class Ballot:
     signature: bytes
     after: int | None
     listen: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Waiver:
+    """For whose copies a host does not wait: the `former` hosts, and those that it goes on `without`."""
+
+    former: tuple[bytes, ...] = ()
+    without: tuple[bytes, ...] = ()
 
 
 def remember_chain(directory: Path, url: str) -> None:
@@ -87,10 +95,20 @@ def read_ballot(directory: Path) -> Ballot | None:
     return _read(directory / BALLOT, ballot)
 
 
-def keep(directory: Path, record: ChainPlace | Ballot) -> None:
-    """Store where the chain is, or the member's vote; it is on disk when this returns."""
+def read_waiver(directory: Path) -> Waiver | None:
+    """Return for whom a host does not wait; None unless it is to make the chain again."""
+
+    def waiver(former: list[str], without: list[str]) -> Waiver:
+        return Waiver(tuple(map(bytes.fromhex, former)), tuple(map(bytes.fromhex, without)))
+
+    return _read(directory / WAIVER, waiver)
+
+
+def keep(directory: Path, record: ChainPlace | Ballot | Waiver) -> None:
+    """Store where the chain is, the member's vote, or its waiver; it is on disk when this returns."""
     text = json.dumps({"version": VERSION, **asdict(record)}, default=bytes.hex, indent=1)
-    write_whole(directory / (BALLOT if isinstance(record, Ballot) else PLACE), text.encode(), private=True)
+    name = {ChainPlace: PLACE, Ballot: BALLOT, Waiver: WAIVER}[type(record)]
+    write_whole(directory / name, text.encode(), private=True)
 
 
 def _read(path: Path, make: Callable[..., _Record]) -> _Record | None:

@@ -9,9 +9,9 @@ from __future__ import annotations
 import os
 import shutil
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, closing, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import count
 from math import inf
@@ -30,8 +30,8 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.network import Links
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.released import keep_released
+from ledgerfed.runtime.chain.awaited import Awaited
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID
 from ledgerfed.runtime.chain.replica import (
     BLOCKS,
@@ -43,14 +43,17 @@ from ledgerfed.runtime.chain.replica import (
     best_history,
     hand_out,
     question,
+    reach_on,
     shared_blocks,
     still_missing,
 )
+from ledgerfed.runtime.chain.rivals import Entry, Kind, RivalsError, Told, judge
+from ledgerfed.runtime.chain.study_entries import entries_in
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import founded, listening
 from ledgerfed.store.block_copy import BlockCopy
-from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
+from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN, WAIVER
 
 LOOK_SECONDS: Final = 1.0
 TELL_SECONDS: Final = 5.0
@@ -93,6 +96,10 @@ class History:
         wanted = LogFilter(0, len(self), (self._contract,), ((certificate_topic(),),))
         return [log.block_number for log in self._chain.store.logs(wanted)]
 
+    def entries(self, file: FederationFile) -> tuple[Entry, ...]:
+        """Return the events of a federation's contract and of its studies."""
+        return tuple(entries_in(self._chain.store, file.federation, file.deployed_in))
+
     def cut(self, count: int) -> None:
         """Forget all but the first `count` blocks."""
         self._chain.cut(count - 1)
@@ -130,12 +137,21 @@ def bring_back(
         bind=address and listening(address.split("://")[-1]),
         links=links,
     ) as network:
-        members = _MemberCopies(network, index, file.config, pause)
-        copies = members.lengths(BLOCKS, PATIENCE_SECONDS, on_waiting=on_waiting, is_wanted=mark.exists)
-        network.require_sound()
-        ask = _with_progress(members.blocks, partial(tell, "catching up"), pause)
-        blocks, rounds = catch_up(home / OWN_CHAIN, file, copies, ask)
+        members = _MemberCopies(
+            network=network,
+            index=index,
+            file=file,
+            awaited=Awaited(home, file, index),
+            protocol=BLOCKS,
+            patience=PATIENCE_SECONDS,
+            tell=tell,
+            pause=pause,
+            on_waiting=on_waiting,
+            is_wanted=mark.exists,
+        )
+        blocks, rounds = members.make(home / OWN_CHAIN)
     mark.unlink(missing_ok=True)
+    (home / WAIVER).unlink(missing_ok=True)
     tell("caught up", f"blocks that the members gave back: {blocks:,}; certified rounds in them: {rounds}")
 
 
@@ -153,29 +169,33 @@ def take_over(
 
     `index` is the new host's registry index. NotFoundError: the copies end before the founding.
     """
-    members = _MemberCopies(network, index, file.config, pause)
 
     def on_waiting(missing: int) -> None:
         tell.once("waiting", f"waiting for the copies of {missing} more committee members; start their nodes")
 
-    def read(member: int, first: int) -> Part:
-        if member == index:
-            return Part.from_bytes(hand_out(copy, index, question(first)))
-        return members.blocks(member, first)
-
+    members = _MemberCopies(
+        network=network,
+        index=index,
+        file=file,
+        awaited=Awaited(home, file, index),
+        protocol=after_move(number),
+        patience=MOVE_PATIENCE_SECONDS,
+        tell=tell,
+        pause=pause,
+        on_waiting=on_waiting,
+        own_copy=copy,
+    )
     tell("catching up", "asking the members for their copies of the chain")
-    copies = members.lengths(after_move(number), MOVE_PATIENCE_SECONDS, on_waiting=on_waiting)
-    until = max(_newest_time(copy), int(time.time()) + CLOCKS_DIFFER_SECONDS)
     arriving = home / ARRIVING
     shutil.rmtree(arriving, ignore_errors=True)  # of a process that was killed
-    ask = _with_progress(read, partial(tell, "catching up"), pause)
-    blocks, rounds = catch_up(arriving, file, {index: read(index, NO_BLOCK), **copies}, ask, until=until)
+    blocks, rounds = members.make(arriving)
     if blocks < file.deployed_in:
         raise NotFoundError(
             f"the members' copies agree on {blocks:,} blocks, and the federation was founded in block "
             f"{file.deployed_in:,}; start this node again when more members' nodes run"
         )
     arriving.replace(home / OWN_CHAIN)
+    (home / WAIVER).unlink(missing_ok=True)
     sync_directory(home)
     tell("caught up", f"blocks from the members' copies: {blocks:,}; certified rounds in them: {rounds}")
 
@@ -248,47 +268,93 @@ def _with_progress(ask: Ask, tell: Callable[[str], None], pause: Pause) -> Ask:
     return asking
 
 
-@dataclass(frozen=True, slots=True)
+class _UnheardError(Exception):
+    """The chain has studies of which the directory knew nothing, so more members must answer."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class _MemberCopies:
-    """Asks the other members for their copies, as the member with the registry `index`."""
+    """Makes the chain from the members' copies, as the member with the registry `index`.
+
+    They are asked by `protocol`, as long as their answers are wanted. `on_waiting` is called with the number
+    of validators that are missing, if that takes long. A new host has an `own_copy`.
+    """
 
     network: ZenohTransport
     index: int
-    config: FederationConfig
+    file: FederationFile
+    awaited: Awaited
+    protocol: str
+    patience: float
+    tell: Reporter
     pause: Pause
+    on_waiting: Callable[[int], None]
+    is_wanted: Callable[[], bool] = lambda: True
+    own_copy: BlockCopy | None = None
+    _found: dict[int, Part] = field(default_factory=dict)
 
-    def lengths(
-        self,
-        protocol: str,
-        patience: float,
-        *,
-        on_waiting: Callable[[int], None],
-        is_wanted: Callable[[], bool] = lambda: True,
-    ) -> dict[int, Part]:
-        """Return what each member has, once enough have answered or their answers are no longer wanted.
+    def make(self, chain: Path) -> tuple[int, int]:
+        """Replace the chain in a directory by the best that members have; returns as `catch_up`."""
+        ask = _with_progress(self._blocks, partial(self.tell, "catching up"), self.pause)
+        while True:
+            self._await_answers()
+            self.network.require_sound()
+            left_out, until = self.awaited.left_out(), 0
+            copies = {member: part for member, part in self._found.items() if member not in left_out}
+            if self.own_copy is not None:
+                copies = {self.index: self._blocks(self.index, NO_BLOCK), **copies}
+                until = max(_newest_time(self.own_copy), int(time.time()) + CLOCKS_DIFFER_SECONDS)
+            try:
+                return catch_up(
+                    chain,
+                    self.file,
+                    copies,
+                    ask,
+                    until,
+                    host=self.index,
+                    started=self.awaited.started,
+                    on_studies=self._require_all_heard,
+                    on_dropped=lambda dropped: self.tell("warning", self.awaited.loss(dropped)),
+                )
+            except _UnheardError:
+                continue
+            except RivalsError as error:
+                self.tell("waiting", self.awaited.rivalry(error.sides))
+                while self.awaited.left_out() == left_out:
+                    self.pause(LOOK_SECONDS)
 
-        `on_waiting` is called with the number of those that are missing, if that takes long.
-        """
-        found: dict[int, Part] = {}
+    def _require_all_heard(self) -> None:
+        self.awaited.has_studies = True
+        if self.is_wanted() and self.awaited.unheard(self._found):
+            raise _UnheardError
+
+    def _await_answers(self) -> None:
+        """Return once enough members have said what they have, or their answers are no longer wanted."""
+        found, config = self._found, self.file.config
         began = newest = time.monotonic()
-        while is_wanted():
+        while self.is_wanted():
             known = len(found)
-            for member, answer in self.network.request_all(protocol, question(NO_BLOCK), self.index):
+            for member, answer in self.network.request_all(self.protocol, question(NO_BLOCK), self.index):
                 with suppress(InvalidValueError):
                     found[member] = Part.from_bytes(answer)
             now = time.monotonic()
             if len(found) > known:
                 newest = now
-            missing = still_missing(found, self.config, self.index, quiet=now - newest, patience=patience)
-            if not missing:
-                break
-            if now - began > TELL_SECONDS:
-                on_waiting(missing)
+            missing = still_missing(found, config, self.index, quiet=now - newest, patience=self.patience)
+            unheard = self.awaited.unheard(found)
+            if not missing and not unheard:
+                return
+            if now - began > TELL_SECONDS and missing:
+                self.on_waiting(missing)
+            elif now - began > TELL_SECONDS:
+                names = [self.file.names[member] for member in unheard]
+                self.tell.once("waiting", self.awaited.waiting(unheard), members=names)
             self.pause(LOOK_SECONDS)
-        return found
 
-    def blocks(self, member: int, first: int) -> Part:
+    def _blocks(self, member: int, first: int) -> Part:
         """Return blocks of a member's copy; WaitTimeoutError: it answers none of the ATTEMPTS."""
+        if member == self.index and self.own_copy is not None:
+            return Part.from_bytes(hand_out(self.own_copy, member, question(first)))
         for _ in range(ATTEMPTS - 1):
             with suppress(WaitTimeoutError):
                 return Part.from_bytes(self.network.request(member, BLOCKS, question(first), self.index))
@@ -297,12 +363,41 @@ class _MemberCopies:
 
 
 def catch_up(
-    chain: Path, file: FederationFile, copies: Mapping[int, Part], ask: Ask, until: int = 0
+    chain: Path,
+    file: FederationFile,
+    copies: Mapping[int, Part],
+    ask: Ask,
+    until: int = 0,
+    *,
+    host: int | None = None,
+    started: Collection[tuple[bytes, int]] = (),
+    on_studies: Callable[[], None] = lambda: None,
+    on_dropped: Callable[[Collection[Entry]], None] = lambda _: None,
 ) -> tuple[int, int]:
     """Replace the chain in a directory by the best that members have; return the blocks and rounds gained.
 
-    Blocks may be later than the clock up to the Unix time `until`.
+    Blocks may be later than the clock up to the Unix time `until`. The rounds include those of studies. If
+    a history has any, `on_studies` is called before one is chosen, and `on_dropped` with the certificates
+    that are not taken; `host` and `started` are as in `rivals.judge`.
+    Raises:
+        RivalsError: people must decide between histories; the chain is as it was.
     """
+
+    def narrow(tried: Sequence[History]) -> Mapping[int, int]:
+        told = [Told(one.entries(file), len(one.certificates()), reach_on(one, copies)) for one in tried]
+        if not any(entry.kind is Kind.DEPLOYMENT for one in told for entry in one.entries):
+            return dict.fromkeys(range(len(tried)), 0)
+        on_studies()
+        committee = file.config.committee
+        verdict = judge(told, members=file.addresses, committee=committee, host=host, started=started)
+        if verdict.dropped:
+            on_dropped(verdict.dropped)
+        return verdict.kept
+
+    def rounds(history: History) -> int:
+        of_studies = [entry for entry in history.entries(file) if entry.kind is Kind.CERTIFICATE]
+        return len(history.certificates()) + len(of_studies)
+
     scratch = chain.with_name(SCRATCH)
     shutil.rmtree(scratch, ignore_errors=True)  # of a process that was killed
     with ExitStack() as stack:
@@ -320,8 +415,8 @@ def catch_up(
 
         numbers = count()
         present = opened(chain)
-        best = best_history(present, copies, file.config, ask, begin)
-        gained = len(best) - len(present), len(best.certificates()) - len(present.certificates())
+        best = best_history(present, copies, file.config, ask, begin, narrow)
+        gained = len(best) - len(present), rounds(best) - rounds(present)
     if best is not present:
         (best.directory / FILE_NAME).replace(chain / FILE_NAME)
         sync_directory(chain)

@@ -14,7 +14,9 @@ out, or tell another time:
 - each history that they tell is tried on a copy of the chain. The one with the most certified rounds holds,
   since a quorum has signed each: so one honest member is enough to bring every certified round back;
 - after the last certified round, the founder takes only blocks that f + 1 validators have: one is honest.
-  Of three, both others must have them.
+  Of three, both others must have them;
+- with studies, `runtime.chain.awaited` says who else must answer, and `runtime.chain.rivals` which of the
+  histories remain.
 """
 
 from __future__ import annotations
@@ -201,11 +203,17 @@ def still_missing(
 
 
 def best_history(
-    present: T, copies: Mapping[int, Part], config: FederationConfig, ask: Ask, begin: Callable[[], T]
+    present: T,
+    copies: Mapping[int, Part],
+    config: FederationConfig,
+    ask: Ask,
+    begin: Callable[[], T],
+    narrow: Callable[[Sequence[T]], Mapping[int, int]] = lambda tried: dict.fromkeys(range(len(tried)), 0),
 ) -> T:
     """Return the best of the founder's own history and those that members tell.
 
     `copies` says what each member has; `begin` returns a copy of the founder's chain, a new one at each call.
+    `narrow` returns the positions of the histories that may hold, each with the blocks that it must keep.
     """
     tried = [present]
     for member, copy in sorted(copies.items(), key=lambda item: -item[1].count):
@@ -217,9 +225,16 @@ def best_history(
                 raise
             except LedgerFedError:
                 continue  # what came before may hold
-    for trial in tried[1:]:
-        trial.cut(max(len(present), _beyond_doubt(trial, copies, corroborated(config.committee))))
-    return max(tried, key=lambda trial: (len(trial.certificates()), len(trial)))
+    remaining = [(tried[position], kept) for position, kept in narrow(tried).items()]
+    for trial, kept in remaining:
+        if trial is not present:
+            trial.cut(max(len(present), kept, _beyond_doubt(trial, copies, corroborated(config.committee))))
+    return max((trial for trial, _ in remaining), key=lambda trial: (len(trial.certificates()), len(trial)))
+
+
+def reach_on(trial: Trial, copies: Mapping[int, Part]) -> dict[int, int]:
+    """Return how many blocks of a history each member has whose copy is a part of it."""
+    return {member: copy.count for member, copy in copies.items() if trial.knows(copy.newest)}
 
 
 def _take(trial: Trial, count: int, ask: Callable[[int], Part]) -> None:
@@ -233,7 +248,7 @@ def _take(trial: Trial, count: int, ask: Callable[[int], Part]) -> None:
 
 def _beyond_doubt(trial: Trial, copies: Mapping[int, Part], enough: Threshold[int]) -> int:
     """Return how many blocks a quorum has signed, or `enough` members have in their copies."""
-    reach = {member: copy.count for member, copy in copies.items() if trial.knows(copy.newest)}
+    reach = reach_on(trial, copies)
     held = (n for n in {*reach.values()} if enough.is_met(member for member in reach if reach[member] >= n))
     shared = min(max(held, default=0), len(trial))
     signed = max(trial.certificates(), default=-1) + 1
