@@ -9,6 +9,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.store.study_folders import consortium_home
 
 
 def move(
@@ -22,17 +23,33 @@ def move(
         ),
     ] = None,
     as_json: options.AsJson = False,
+    at: Annotated[
+        str | None,
+        typer.Option(
+            help="HOST:PORT of that member's node: it listens there from now on, and the others dial it. "
+            "Needed if only the lost host could be dialled."
+        ),
+    ] = None,
+    without: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME",
+            help="For that member alone: neither wait for this member's copy of the chain, nor use it. "
+            "Rounds of studies that only it has are lost. Repeatable.",
+        ),
+    ] = None,
 ) -> None:
     """Vote that another member runs the embedded chain.
 
     It moves once a quorum of the committee and that member have voted; the running nodes do the rest. Name
     the present host to withdraw a vote.
 
-    Example: ledgerfed chain move south
+    Example: ledgerfed chain move south --at south.example.org:9100
     """
     from ledgerfed.runtime.chain.move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
+    from ledgerfed.runtime.members.governance import unless_running
 
-    cast = vote_for_host(directory, name, listen)
+    cast = vote_for_host(directory, name, listen, at=at, without=without or ())
     needed = f"{cast.quorum} committee members and {name} itself"
     lines = {
         VOTED: [
@@ -43,6 +60,19 @@ def move(
         WITHDRAWN: [f"the chain is with {name}; this member's vote for another host is withdrawn"],
         NO_SEAT: [f"this member has no seat on the committee; the chain moves once {needed} have voted"],
     }[cast.state]
+    if cast.at is not None:
+        verb = f"dials {name}" if cast.listen is None else "listens"
+        lines.append(f"this member's node {verb} at {cast.at} from now on; it needs no restart")
     if cast.listen is not None and (cast.state == VOTED or listen is not None):
         lines.append(f"after a move, the others must be able to reach this machine at {cast.listen}")
+    if cast.without:
+        names = ", ".join(cast.without)
+        lines.append(f"the node goes on without the copies of {names}; rounds that only they have are lost")
+    if cast.is_cut_off:
+        lines.append(
+            f"this node reaches the others only through the present host. If that is lost, every member, "
+            f"{name} too, runs: ledgerfed chain move {name} --at HOST:PORT, with an address of {name}"
+        )
+    if cast.state == VOTED:
+        lines += unless_running(consortium_home(directory))
     emit(asdict(cast), as_json=as_json, lines=lines)

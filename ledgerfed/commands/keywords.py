@@ -359,3 +359,12 @@ class UpKeywords(RunKeywords, ClientKeywords, PortKeywords, total=False):
     listen: Annotated[
         str | None, Option("Partner: HOST:PORT at which others can dial this node from now on.")
     ]
+    peers: Annotated[
+        Sequence[str],
+        Option(
+            "HOST:PORT of a node or relay to dial besides, from now on; repeatable. `none` forgets them.",
+            default=(),
+            flag="--peer",
+            written=_REPEATED,
+        ),
+    ]

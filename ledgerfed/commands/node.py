@@ -79,6 +79,7 @@ def node_to_start(given: UpKeywords, *, page: bool = False) -> Callable[[Control
         family=given["family"],
         private=given["private"],
         listen=given["listen"],
+        peers=tuple(given["peers"]),
         client=client,
         port=_port_of(given),
     )

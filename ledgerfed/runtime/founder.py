@@ -19,6 +19,7 @@ from ledgerfed.membership.task import of_another_task
 from ledgerfed.runtime.chain.access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.founding import block_seconds, found, trial_payload
+from ledgerfed.runtime.members.addresses import with_founders_peers
 from ledgerfed.runtime.members.door import await_partners, founders_door, require_only_founder
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
@@ -53,6 +54,7 @@ def run_founder(
         Stopped: `control.stop` ended it before its last round.
     """
     founder = as_founded(home, read_founder(decided))
+    founder = replace(founder, peers=with_founders_peers(home, founder.peers))
     tell, pause = control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
     task = task_named(founder.task_name)

@@ -27,6 +27,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import ChainAccess
 from ledgerfed.runtime.control import Announce, Control, Stopped
 from ledgerfed.runtime.health.state_reporter import StateReporter
+from ledgerfed.runtime.members.addresses import readdressed
 from ledgerfed.runtime.members.door import door_duty
 from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.node_setup import NodeSetup, Run
@@ -89,7 +90,7 @@ def run_node(
             with suppress(Again):
                 process.take_part(setup)
                 return
-            setup = replace(setup, file=read_federation_file(setup.path))
+            setup = readdressed(home, replace(setup, file=read_federation_file(setup.path)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

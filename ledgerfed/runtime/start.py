@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network.peer import peer_url
 from ledgerfed.runtime.control import Control
+from ledgerfed.runtime.members.addresses import add_peers
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.own_port import (
@@ -56,11 +58,12 @@ def start_node(
     listen: str | None = None,
     client: OwnClient | None = None,
     port: PortOptions | None = None,
+    peers: Sequence[str] = (),
 ) -> None:
     """Hold the directory and run its node until its rounds are over; `file` has a founder's settings.
 
-    The directory remembers `rpc` and `private`, and a partner's also `anchor_chain`, `family`, `listen`
-    and what `client` and `port` set.
+    The directory remembers `rpc`, `private` and `peers`, and a partner's also `anchor_chain`, `family`,
+    `listen` and what `client` and `port` set.
     Raises:
         ConfigurationError: the node runs already, or an argument is for the other kind of member.
         Stopped: `control.stop` ended it before its last round.
@@ -73,6 +76,8 @@ def start_node(
         peer_url(listen)
     with held(directory):
         require_key_kept(directory)
+        if peers:
+            add_peers(directory, peers)
         startup, port = remembered(directory), port or PortOptions()
         if startup is None and port.are_for_listening:
             raise ConfigurationError(

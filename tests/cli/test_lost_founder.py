@@ -1,80 +1,86 @@
-"""A founder loses its disk, and with it the chain inside its node; the members give the chain back."""
+"""The commands of docs/lost-founder.md, on four real nodes that were founded with the defaults."""
 
-from __future__ import annotations
-
+import json
+import re
+import shlex
 import shutil
-import sys
+import signal
 from pathlib import Path
 
 import pytest
-from support.command_line import run_in_shell
+from support.command_line import PROGRAM
+from support.consortium import NAMES, Sites
+from support.node_processes import Running, called, write_tables
+from support.waiting import until
 
-import ledgerfed as lf
-from chain_devnet.store import ChainStore, LogFilter
-from ledgerfed.ledger.events import certificate_topic
-from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed.runtime.storage.directory import free_ports, require_founded
 
-TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
-A_DAY_PASSES = """
-import sys
-for path in ("north.csv", "south.csv", "east.csv", "west.csv"):
-    separator = ";" if "south" in path else ","
-    rows = [line.split(separator) for line in open(path).read().splitlines()]
-    at = next(at for at, row in enumerate(rows) if not row[1])
-    rows[at][1] = rows[at - 7][1]
-    open(path, "w").write("".join(separator.join(row) + "\\n" for row in rows))
-"""
-SCRIPT = """
-until_rounds() { until [ "$(ls $1/forecasts 2> /dev/null | wc -l)" -ge $2 ]; do sleep 0.5; done; }
-ledgerfed init north.csv --target visits
-ledgerfed up 2> north.log &
-nodes=$!
-ledgerfed invite south east west > lines
-n=1
-for name in south east west; do
-  $(sed -n ${n}p lines) --data $name.csv --dir $name 2> $name.log &
-  nodes="$nodes $!"
-  n=$((n + 1))
-done
-ledgerfed approve south east west --yes
-until_rounds ledgerfed-node 1
-ledgerfed backup north.backup
-PYTHON day.py
-for home in ledgerfed-node south east west; do until_rounds $home 2; done
-kill -9 $nodes
-mv ledgerfed-node lost
-for name in south east west; do ledgerfed up --dir $name 2>> $name.log & done
-ledgerfed restore north.backup --dir again
-ledgerfed up --dir again 2> again.log &
-PYTHON day.py
-until_rounds again 3
-ledgerfed audit report --dir again -o report.html
-cat again.log
-"""
+pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
+PAGE = Path(__file__).parents[2] / "docs" / "lost-founder.md"
+FOUNDER, *PARTNERS = NAMES
 
 
-def _certified(chain: Path) -> list[tuple[int, bytes]]:
-    """Return the blocks in which rounds were certified."""
-    store = ChainStore(chain)
-    found = store.logs(LogFilter(0, 1 << 40, topics=((certificate_topic(),),)))
-    store.close()
-    return [(log.block_number, log.block_hash) for log in found]
+@pytest.fixture(params=[3, 1], ids=["three ports", "one port"])
+def sites(request, tmp_path):
+    """A federation with a certified round, in which only the founder listens."""
+    sites, file = Sites(tmp_path, NAMES), tmp_path / "federation.toml"
+    write_tables(tmp_path, NAMES)
+    assert called("init", str(tmp_path / "north.csv"), "--target", "riders", "--file", str(file)).code == 0
+    if request.param == 1:
+        file.write_text(re.sub(r"(?m)^ports = \S+", "ports = 1", file.read_text()))
+    try:
+        sites.start(FOUNDER)
+        sites.hear(FOUNDER, "partners")
+        for name in PARTNERS:
+            line = sites.done(FOUNDER, "invite", name, "--file", file).split()[1:]
+            sites.start(name, *line, str(tmp_path / f"{name}.csv"))
+        for name in PARTNERS:
+            sites.hear(name, "asked")
+        sites.done(FOUNDER, "approve", *PARTNERS, "--yes")
+        for name in NAMES:
+            sites.hear(name, "certified")
+        schemes = [peer.url and peer.url[:3] for peer in require_founded(sites.home("west")).members]
+        assert schemes == ["wss" if request.param == 1 else "tcp", None, None, None]
+        yield sites
+    finally:
+        for name, node in sites.nodes.items():
+            node.end(signal.SIGKILL)
+            (tmp_path / f"{name}.log").write_text("".join([*(f"{one}\n" for one in node.said), *node.errors]))
 
 
-@pytest.mark.slow
-@pytest.mark.timeout(1600)
-def test_a_founder_that_lost_its_disk_gets_all_certified_rounds_back_from_the_members(tmp_path: Path) -> None:
-    """The second round is in no backup, and all nodes were killed at once. The restored node signs
-    nothing new in two rounds; the others may remember its old update, and show it."""
-    clinics = tmp_path / "clinics"
-    shutil.copytree(TUTORIAL, clinics)
-    (clinics / "day.py").write_text(A_DAY_PASSES)
-    done = run_in_shell(SCRIPT.replace("PYTHON", sys.executable), clinics, seconds=1500)
-    assert done.code == 0, done.out + done.err
-    assert "VERIFIED: 3 rounds, 3 certified" in done.out
-    assert "certified rounds in them: 1" in done.out
-    before, after = _certified(clinics / "lost" / OWN_CHAIN), _certified(clinics / "again" / OWN_CHAIN)
-    assert (len(before), after[:2]) == (2, before)
-    rounds = lf.open(clinics / "again").rounds()
-    assert list(rounds["round"]) == [1, 2, 3]
-    assert list(rounds["admitted"])[:2] == [4, 4]
+def rounds_of(node: Running):
+    return [line["round"] for line in node.said if line["event"] == "certified"]
+
+
+def test_two_commands_of_each_partner_replace_the_founder_and_no_node_restarts(sites):
+    move, remove = re.findall(r"```sh\n\s*ledgerfed (.*)\n\s*```", PAGE.read_text("utf-8"))
+    address = f"127.0.0.1:{free_ports(3, sites.root / 'south')}"
+    points = json.loads(sites.done("west", "status", "--json"))["single_points_of_failure"]
+    (advice,) = (point["remedy"] for point in points if point["kind"] == "chain-host")
+    assert "`ledgerfed chain move NAME --at HOST:PORT`" in advice
+    assert f"`ledgerfed {remove}`" in advice
+
+    sites.nodes[FOUNDER].kill()
+    shutil.rmtree(sites.home(FOUNDER))
+    for name in PARTNERS:
+        sites.done(name, *shlex.split(move.replace("south.example:9100", address)))
+    for name in PARTNERS:
+        said = "this node runs the chain" if name == "south" else "following the chain of south"
+        sites.nodes[name].expect(lambda line, said=said: said in line["detail"], 240)
+    for name in PARTNERS:
+        sites.done(name, *shlex.split(remove))
+    for name in PARTNERS:
+        sites.nodes[name].expect(lambda line: line.get("members") == PARTNERS, 240)
+
+    before = {name: rounds_of(sites.nodes[name]) for name in PARTNERS}
+    write_tables(sites.root, PARTNERS, days=121)
+    until(
+        lambda: all(rounds_of(sites.nodes[name]) != before[name] for name in PARTNERS),
+        sites.nodes["west"].last_words,
+        seconds=240,
+    )
+    assert "VERIFIED" in sites.done("west", "audit", "report", "-o", sites.root / "report.html")
+
+    sites.nodes["east"].end()
+    with Running(*PROGRAM, "up", "--dir", str(sites.home("east")), "--json", no_proxy="127.0.0.1") as again:
+        again.expect(lambda line: line["event"] == "started")

@@ -10,6 +10,7 @@ Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.vo
 from __future__ import annotations
 
 import os
+import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
@@ -40,6 +41,7 @@ from ledgerfed.runtime.chain.embedded import (
 from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
 from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
 from ledgerfed.runtime.control import Control, Pause
+from ledgerfed.runtime.members.addresses import AddressWatch
 from ledgerfed.runtime.node_setup import NodeSetup
 from ledgerfed.runtime.own_port import opened_port
 from ledgerfed.runtime.progress import Reporter
@@ -74,6 +76,9 @@ class ChainAccess:
         self._place: ChainPlace | None = None
         self._notes: ChainNotes | None = None
         self._url_tried = ""
+        self._addresses: AddressWatch | None = None
+        self._follower: ChainCopy | None = None
+        self._copying = threading.Lock()
 
     def __enter__(self) -> Self:
         return self
@@ -131,6 +136,7 @@ class ChainAccess:
             return
         if read_place(self._home) is None:
             keep(self._home, self._place)
+        self._addresses = AddressWatch(self._home, setup)
         try:
             yield self._await_host(setup, self._place)
         except ChainAwayError:  # its host stopped while this node connected, such as for a move
@@ -160,7 +166,8 @@ class ChainAccess:
         def look() -> None:
             if copy is not None:
                 self._align(copy)
-                copy.follow(agent.view.block)
+                self._follower = copy
+                self.keep_blocks(agent.view.block)
             if hosting is not None:
                 hosting.look(agent)
             self._follow_moves(away=False)
@@ -169,6 +176,14 @@ class ChainAccess:
             yield look
         finally:
             self._notes = None
+            with self._copying:
+                self._follower = None
+
+    def keep_blocks(self, head: int) -> None:
+        """Copy the embedded chain up to a block that this node, or one of its studies, has seen."""
+        with self._copying:
+            if self._follower is not None:
+                self._follower.follow(head)
 
     def keep_awake(self, links: ZenohTransport) -> None:
         """Keep the embedded chain from resting for a while, wherever it runs; for any thread."""
@@ -190,7 +205,7 @@ class ChainAccess:
         self._follow_moves(away=True)
 
     def _follow_moves(self, *, away: bool) -> None:
-        """Raise Again if the chain has moved, or is away and has another URL now."""
+        """Raise Again if the chain has moved, or is away and has another URL now, or the node has."""
         if self._notes is None or self._place is None:
             return
         before = self._place
@@ -200,6 +215,12 @@ class ChainAccess:
             raise Again
         if away and self._place.url != self._url_tried:
             raise Again
+        self._follow_addresses()
+
+    def _follow_addresses(self) -> None:
+        """Raise Again if `chain move --at` has told the node where to listen or to dial."""
+        if self._addresses is not None:
+            self._addresses.look()
 
     def _embedded(self, setup: NodeSetup) -> ChainPlace | None:
         """Return where the embedded chain is; on any other chain None, once it answers."""
@@ -220,6 +241,7 @@ class ChainAccess:
         with ExitStack() as network:
             meeting: _Meeting | None = None
             while not self._is_host(setup, place):
+                self._follow_addresses()
                 self._retire(place)
                 if url := _answering(place, setup):
                     self._place, self._url_tried = place, place.url

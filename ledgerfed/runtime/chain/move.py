@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from math import inf
@@ -30,12 +31,30 @@ from ledgerfed.runtime.chain.votes import (
     vote_digest,
     votes_for,
 )
+from ledgerfed.runtime.members.addresses import add_peers, founders_peers, listen_at
 from ledgerfed.runtime.own_port import usual_address
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import bound, own_signer, remembered, require_founded, require_home
-from ledgerfed.store.chain_place import BALLOT, Ballot, ChainPlace, keep, read_ballot
+from ledgerfed.runtime.storage.directory import (
+    bound,
+    founded,
+    own_signer,
+    remembered,
+    require_founded,
+    require_home,
+)
+from ledgerfed.store.chain_place import (
+    BALLOT,
+    BEHIND,
+    Ballot,
+    ChainPlace,
+    Waiver,
+    keep,
+    read_ballot,
+    read_waiver,
+)
 from ledgerfed.store.lock import locked
 from ledgerfed.store.port_note import read_port_note
+from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tunnel.address import is_one_port, place_of
 
 if TYPE_CHECKING:
@@ -58,6 +77,8 @@ class HostVote:
     `state` is "voted", "there" (that member runs it already), "withdrawn" (it does, and the member's vote for
     another one no longer counts) or "no seat" (the vote is not needed). `number` is that of the move,
     `quorum` how many committee members must vote, and `listen` where this member would serve the chain.
+    `at` is the URL that was named for the new host's node. `is_cut_off`: this member knows no way to the
+    others but through the present host. `without` are those whose copies this member's node leaves out.
     """
 
     state: str
@@ -65,21 +86,30 @@ class HostVote:
     number: int
     quorum: int
     listen: str | None = None
+    at: str | None = None
+    is_cut_off: bool = False
+    without: tuple[str, ...] = ()
 
 
-def vote_for_host(home: Path, name: str, listen: str | None = None) -> HostVote:
+def vote_for_host(
+    home: Path, name: str, listen: str | None = None, *, at: str | None = None, without: Sequence[str] = ()
+) -> HostVote:
     """Write the member's signed vote that the member `name` runs the embedded chain; its node does the rest.
 
-    `listen` is where that member serves it, as HOST:PORT; only it may say so.
+    `listen` is where that member serves it, as HOST:PORT; only it may say so. At `at`, that member's node
+    listens from now on, and another member's dials it. It alone may go on `without` some members' copies.
     Raises:
         ConfigurationError: the chain is not embedded, or the new host cannot listen.
         NotFoundError: no member has that name.
     """
+    home = consortium_home(home)
     require_home(home)
     file = require_founded(home)
     signer = own_signer(home)
     host = _address_of(file, name)
-    needed = file.config.quorum
+    is_own = host == signer.address
+    url = None if at is None else _reachable(usual_address(home, at))
+    left_out = tuple(dict.fromkeys(_address_of(file, one) for one in without))
     with locked(home / f"{BALLOT}.lock"):
         place = known_place(home, file)
         last = read_ballot(home)
@@ -88,26 +118,100 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> HostVote:
                 f"the federation of {home} is not on an embedded chain, so there is none to move; name other "
                 "endpoints of its chain with `ledgerfed up --rpc`"
             )
-        if listen is not None and host != signer.address:
+        if listen is not None and not is_own:
             raise ConfigurationError(f"only {name} says where it listens; leave out --listen")
+        if left_out:
+            _require_waiting(home, place, host, signer.address, left_out)
         last = last or Ballot(0, place.host, b"", None)
         last = replace(last, listen=usual_address(home, listen) if listen else last.listen)
         is_open = last.after == place.number
+        is_repeated = is_open and last.host == host
         address = None
-        if host == signer.address:
-            address = chain_address(home, _node_url(home, file, host), last.listen)
-            if host != place.host and not _is_open(home, address):
-                _require_free(place_of(address))
+        if is_own:
+            address = _prepare_ports(home, file, place, host, url=url, listen=last.listen)
+            _waive(home, place, host, left_out, is_repeated=is_repeated)
+        elif url is not None:
+            add_peers(home, [url])
+        cast = HostVote(
+            VOTED,
+            host=name,
+            number=place.number + 1,
+            quorum=file.config.quorum,
+            listen=address,
+            at=url,
+            is_cut_off=host != place.host and not _knows_another_way(home, file, place.host),
+            without=tuple(name_of(file, one) for one in left_out),
+        )
         if host == place.host:
             keep(home, replace(last, after=None))
-            state = WITHDRAWN if is_open else THERE
-            return HostVote(state, host=name, number=place.number, quorum=needed, listen=address)
+            return replace(cast, state=WITHDRAWN if is_open else THERE, number=place.number)
         if signer.address not in (host, *file.validators[1]):
-            return HostVote(NO_SEAT, host=name, number=place.number + 1, quorum=needed)
-        is_repeated = is_open and last.host == host
+            return replace(cast, state=NO_SEAT)
         number = last.number if is_repeated else max(place.number, last.number) + 1
         keep(home, _signed(replace(last, number=number, host=host, after=place.number), file, signer))
-        return HostVote(VOTED, host=name, number=number, quorum=needed, listen=address)
+        return replace(cast, number=number)
+
+
+def _reachable(address: str) -> str:
+    """Return the URL of a node's address; InvalidValueError: nobody could dial it."""
+    with suppress(InvalidValueError, ValueError):
+        if urlsplit(url := peer_url(address)).hostname not in ("0.0.0.0", "::"):
+            return url
+    raise InvalidValueError(
+        f"{address!r} is no address at which others can dial a node; give --at HOST:PORT, such as "
+        "south.example.org:9100"
+    )
+
+
+def _prepare_ports(
+    home: Path, file: FederationFile, place: ChainPlace, member: bytes, *, url: str | None, listen: str
+) -> str:
+    """Let a would-be host's node listen at `url`, if its ports are free; return where it serves the chain."""
+    before = _node_url(home, file, member)
+    address = chain_address(home, url or before, listen)
+    is_new = url is not None and url != before
+    if url is not None and is_new and not _is_open(home, url):
+        _require_free(urlsplit(url).netloc, "--at")
+    is_nodes = address == (url or before)
+    if member != place.host and not is_nodes and not _is_open(home, address):
+        _require_free(place_of(address))
+    if url is not None and is_new:
+        listen_at(home, url)
+    return address
+
+
+def _require_waiting(
+    home: Path, place: ChainPlace, host: bytes, member: bytes, left_out: Sequence[bytes]
+) -> None:
+    """Raise ConfigurationError unless this member is about to make the chain from the others' copies."""
+    if host != member:
+        raise ConfigurationError("only the new host waits for copies; leave out --without")
+    if member in left_out:
+        raise ConfigurationError("the new host's own copy always counts; name others with --without")
+    if host == place.host and place.built and not (home / BEHIND).exists():
+        raise ConfigurationError("this member's chain is whole, and waits for no copy; leave out --without")
+
+
+def _waive(
+    home: Path, place: ChainPlace, member: bytes, left_out: Sequence[bytes], *, is_repeated: bool
+) -> None:
+    """Note for whom a would-be host is not to wait; a repeated command keeps those named before."""
+    waiver = read_waiver(home) or Waiver()
+    if member != place.host:
+        unserved = () if place.url else waiver.former  # the last move has come to nothing
+        former = tuple(dict.fromkeys((*unserved, place.host)))
+        waiver = Waiver(former, waiver.without if is_repeated else ())
+    if member != place.host or left_out:
+        keep(home, replace(waiver, without=tuple(left_out) or waiver.without))
+
+
+def _knows_another_way(home: Path, file: FederationFile, host: bytes) -> bool:
+    """Return whether a member listens, or knows a relay or a listening member besides the `host`."""
+    startup = remembered(home)
+    contacts = founders_peers(home) if startup is None else (*startup.links.contacts, startup.url or "")
+    others = (peer.url for peer in file.members if peer.address not in (host, VACANT))
+    hosts = {peer.url for peer in file.members if peer.address == host}
+    return any(url and url.partition("#")[0] not in hosts for url in (*others, *contacts))
 
 
 def chain_address(home: Path, node_url: str | None, listen: str) -> str:
@@ -117,8 +221,8 @@ def chain_address(home: Path, node_url: str | None, listen: str) -> str:
     if not listen:
         if node_url is None:
             raise ConfigurationError(
-                "this member's node opens no port; say where the others can reach the chain with "
-                "--listen HOST:PORT"
+                "this member's node opens no port; say where the others can dial it with --at HOST:PORT, or, "
+                "if you meet at a relay, where they can reach the chain with --listen HOST:PORT"
             )
         host, _, port = urlsplit(node_url).netloc.rpartition(":")
         after = AFTER_FOUNDERS_NODE if remembered(home) is None else AFTER_PARTNERS_NODE
@@ -147,10 +251,14 @@ class ChainNotes:
         self._told_at = -inf
         self._pause = SHORTEST_PAUSE
         self._crowd = 1.0
+        self._has_warned = False
         transport.subscribe(TOPIC, index)
 
     def look(self, place: ChainPlace, *, away: bool) -> ChainPlace:
         """Exchange notes, without waiting; return where the chain is, which the directory then holds too."""
+        if not away and not self._has_warned:
+            self._has_warned = True
+            self._warn_of_only_host(place)
         own_note = Note.of(place, read_ballot(self._home))
         before = dict(self._heard)
         self._heard[self._signer.address] = own_note
@@ -167,6 +275,17 @@ class ChainNotes:
             place = self._decide(place, own_note)
         self._publish(Note.of(place, read_ballot(self._home)), away=away)
         return place
+
+    def _warn_of_only_host(self, place: ChainPlace) -> None:
+        """Say that one machine has both the chain and the only open port, unless all run on that machine."""
+        file = founded(self._home)
+        if file is None or _knows_another_way(self._home, file, place.host):
+            return
+        urls = [peer.url for peer in file.members if peer.address == place.host and peer.url]
+        if any(bound(urlsplit(url).hostname or "") in ("0.0.0.0", "::") for url in urls):
+            host = name_of(file, place.host)
+            said = f"{host} runs the chain, and no other member can be dialled; `ledgerfed status` says how"
+            self._tell.once("single point", f"{said} to prepare for the loss of its machine", host=host)
 
     def _lacks(self, theirs: ChainPlace, known: ChainPlace) -> bool:
         is_host = known.host == self._signer.address
@@ -262,11 +381,11 @@ def _is_open(home: Path, address: str) -> bool:
     return is_one_port(address) and (bool(note.bind) or note.near.endswith(f":{address.rpartition(':')[2]}"))
 
 
-def _require_free(address: str) -> None:
+def _require_free(address: str, flag: str = "--listen") -> None:
     from ledgerfed.network.web_server import listen
 
     host, _, port = address.rpartition(":")
-    listen(bound(host.strip("[]")), int(port), "name another port with --listen HOST:PORT").close()
+    listen(bound(host.strip("[]")), int(port), f"name another port with {flag} HOST:PORT").close()
 
 
 def _signed(ballot: Ballot, file: FederationFile, signer: Signer) -> Ballot:

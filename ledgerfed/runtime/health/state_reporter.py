@@ -113,6 +113,7 @@ class StateReporter:
         self._watch.url = running.setup.rpc
         self._note.transport = running.transport
         self._index = agent.index
+        self._contacts = () if running.setup.links is None else running.setup.links.contacts
         try:
             yield look
         finally:

@@ -55,12 +55,15 @@ def _chain(layout: Dependencies) -> Iterator[Concern]:
             "`ledgerfed restore` on another one; without its backup, the federation ends.",
         )
     elif layout.chain_host is not None:
+        is_only_listener = {*layout.dialled} <= {layout.chain_host}
+        move = "NAME --at HOST:PORT`, with an address" if is_only_listener else "NAME`, with a member"
         yield Concern(
             "chain-host",
             f"The chain runs in the node of {layout.chain_host}; without it no round is certified.",
-            "If that machine is lost, a quorum of the committee and a member that listens, NAME, each run "
-            "`ledgerfed chain move NAME`. Only a chain with several validators needs nobody's help: "
-            "`ledgerfed chain init` sets one up for a new federation.",
+            f"If that machine is lost, every other member runs `ledgerfed chain move {move} that all can "
+            f"dial, and then `ledgerfed remove {layout.chain_host}`; no node restarts. Only a chain with "
+            "several validators needs nobody's help: `ledgerfed chain init` sets one up for a new "
+            "federation.",
         )
     elif layout.endpoints < 2:
         yield Concern(
@@ -76,7 +79,9 @@ def _network(layout: Dependencies) -> Iterator[Concern]:
         yield Concern(
             "one-listener",
             f"{who} can be dialled, and the members reach each other only through those who can.",
-            "Let another member listen (`ledgerfed up --listen HOST:PORT`), or run `ledgerfed relay`.",
+            "Let another member listen (`ledgerfed up --listen HOST:PORT`): the others learn its address "
+            "while they are linked, and need `ledgerfed up --peer HOST:PORT` once they are not. Or run "
+            "`ledgerfed relay`, and give every member its `--peer`.",
         )
 
 

@@ -20,9 +20,9 @@ _FILES: Final = {
     "federation": f"founded.json federation.json names.json followed.json history.cache {BASIS}",
     "member": "joined.json member.json member.lock statement.json terms.json terms.lock",
     "withdrawals": "withdrawals.json withdrawals.lock",
-    "newcomers": "guests.json guests.lock door.json doors.json",
+    "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
     "votes": "votes.json votes.lock motions.json handovers.json",
-    "chain": "chain.url chain.behind chain.place chain.vote deployments.sent block.seconds",
+    "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",
     "node": f"directory.version private last-backup peers.json readers.json page.port {CLIENT_LOG}",
     "database": "ledgerfed.sqlite ledgerfed.sqlite-wal ledgerfed.sqlite-shm",
 }

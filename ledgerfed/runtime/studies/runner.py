@@ -57,6 +57,7 @@ class StudyRunner:
             keys=StudyKeys(links, consortium.setup.signer),
             turns=Turns(),
             members=lambda: self._members(links),
+            keep_blocks=self._chain.keep_blocks,
         )
         over = threading.Event()
         tending = threading.Thread(target=self._tend, args=(shared, over), name="studies", daemon=True)

@@ -69,6 +69,7 @@ class Shared:
     keys: StudyKeys
     turns: Turns
     members: Callable[[], frozenset[bytes]]
+    keep_blocks: Callable[[int], None]
 
 
 class StudyNode:
@@ -260,11 +261,12 @@ class StudyNode:
 
     @contextmanager
     def _chain_duty(self, running: Running) -> Iterator[DutyStep]:
-        """Say whether the study counts blocks."""
+        """Say whether the study counts blocks, and have them copied before a round is called certified."""
         counting = BlockCounting()
 
         def look() -> None:
             self.counts_blocks = counting.goes_on(running.agent)
+            self._shared.keep_blocks(running.agent.view.block)
 
         yield look
 
