@@ -1,8 +1,8 @@
 """What the one port adds to a round's CPU: `make bench-tunnel`.
 
 Four nodes train a network of a million values in network namespaces; one of them reaches the others only
-through squid, which opens TLS. Both figures come from the same rounds: the CPU seconds of the threads that run
-tunnels, and those of everything else in the nodes and their clients. The generated client trains for some
+through squid, which opens TLS. Both figures come from the same rounds: the CPU seconds of the threads that
+run tunnels, and those of everything else in the nodes and their clients. The generated client trains for some
 milliseconds; a real one would make the share smaller.
 """
 
@@ -15,6 +15,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import psutil
+from rich.console import Console
+from rich.table import Table
 from support.command_line import MAIN
 from support.hospital_network import HospitalNetwork, hospital_network
 
@@ -74,12 +76,11 @@ def main() -> int:
     whole = rows["all"] = Spent(
         sum(one.tunnels for one in rows.values()), sum(one.rest for one in rows.values())
     )
-    print("| node | tunnels, CPU s a round | the rest | added |\n|---|---|---|---|")
+    table = Table("node", "tunnels", "the rest", "added", title="CPU seconds a round")
     for name, one in rows.items():
-        print(
-            f"| {name} | {one.tunnels / rounds:.2f} | {one.rest / rounds:.2f} | {one.tunnels / one.rest:.1%} |"
-        )
-    print(f"\nsquid: {(proxy - proxy_before) / rounds:.2f} CPU s a round")
+        seconds = (f"{spent / rounds:.2f}" for spent in (one.tunnels, one.rest))
+        table.add_row(name, *seconds, f"{one.tunnels / one.rest:.1%}")
+    Console().print(table, f"squid: {(proxy - proxy_before) / rounds:.2f}")
     return int(whole.tunnels > MOST * whole.rest)
 
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.network.peer import PUBLIC_BYTES, TLS
 from ledgerfed.tunnel.address import LINK, place_of
+from ledgerfed.tunnel.carriers import BUFFER_BYTES
 from ledgerfed.tunnel.services import LOOPBACK, Service, offering, open_pins
 
 if TYPE_CHECKING:
@@ -57,8 +58,8 @@ class TunnelledLinks:
             for url in tunnels.dial:
                 self._forwarders[url] = self._open.enter_context(closing(Forwarder(url, tunnels.key)))
         ports = (forwarder.port for forwarder in self._forwarders.values())
-        self.connect = [f"{TLS}/{LOOPBACK}:{port}#verify_name_on_connect=false" for port in ports]
-        self.listen = [] if self._port is None else [f"{TLS}/{LOOPBACK}:{self._port}"]
+        self.connect = [f"{_endpoint(port)};verify_name_on_connect=false" for port in ports]
+        self.listen = [] if self._port is None else [_endpoint(self._port)]
         self.inner_url = None if self._port is None else f"{TLS}://{LOOPBACK}:{self._port}"
 
     def offer(self) -> None:
@@ -75,6 +76,10 @@ class TunnelledLinks:
     def close(self) -> None:
         """Offer no links any more, and end those that were dialled."""
         self._open.close()
+
+
+def _endpoint(port: int) -> str:
+    return f"{TLS}/{LOOPBACK}:{port}#so_sndbuf={BUFFER_BYTES}"
 
 
 def _free_port() -> int:

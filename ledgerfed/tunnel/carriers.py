@@ -8,6 +8,10 @@ from dataclasses import dataclass
 from socket import AF_INET, socket
 from typing import Final
 
+BUFFER_BYTES: Final = 1 << 17
+"""What a socket holds back. The system would allow megabytes, in which urgent messages wait behind a
+network's shards, and free them in steps that take seconds on a slow line."""
+
 
 @dataclass(frozen=True, slots=True)
 class Carrier:

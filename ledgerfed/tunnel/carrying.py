@@ -17,14 +17,11 @@ from typing import Any, Final
 from websockets.asyncio.connection import Connection
 from websockets.exceptions import ConnectionClosed
 
-from ledgerfed.tunnel.carriers import carried
+from ledgerfed.tunnel.carriers import BUFFER_BYTES, carried
 
 MAX_FRAME_BYTES: Final = 1 << 16
 """The receiver sees nothing of a frame before its end, and a link that is silent for 4 s counts as gone."""
 PING_SECONDS: Final = 20.0
-_BUFFER_BYTES: Final = 1 << 17
-"""What a socket holds back. The system would allow megabytes, in which urgent messages wait behind a network's
-shards, and free them in steps that take seconds on a slow line."""
 SETTINGS: Final[dict[str, Any]] = {
     "compression": None,
     "max_size": MAX_FRAME_BYTES,
@@ -43,7 +40,7 @@ def local_socket() -> socket.socket:
     made.setblocking(False)
     made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     for buffer in (socket.SO_RCVBUF, socket.SO_SNDBUF):
-        made.setsockopt(socket.SOL_SOCKET, buffer, _BUFFER_BYTES)
+        made.setsockopt(socket.SOL_SOCKET, buffer, BUFFER_BYTES)
     return made
 
 
@@ -53,7 +50,7 @@ async def carry(outer: Connection, inner: socket.socket) -> None:
     carrier = outer.transport.get_extra_info("socket")
     if carrier is not None and hasattr(socket, "TCP_NOTSENT_LOWAT"):
         with suppress(OSError):  # it has ended already
-            carrier.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, _BUFFER_BYTES)
+            carrier.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, BUFFER_BYTES)
     both = [asyncio.create_task(_outwards(outer, inner)), asyncio.create_task(_inwards(outer, inner))]
     try:
         with carried(inner, carrier):
