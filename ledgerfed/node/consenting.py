@@ -3,6 +3,7 @@
 Rules:
 - while the epoch in force discloses more, the node sends nothing that comes from the member's data: no
   update, no scores, no gossip. It still follows the chain, certifies and votes;
+- the same holds while the federation breaks the site's own `limits`;
 - a member without a record has accepted the terms of the epoch in which its key joined, and at least those of
   its own federation file, which no endpoint can change.
 
@@ -41,25 +42,35 @@ class Consenting:
         self._told: tuple[Offer, ...] = ()
         self._seen: object = None
         self.is_given = False
+        self.limits: Callable[[FederationConfig, tuple[bytes, ...]], str | None] = lambda *_: None
+        """Says at each look why the site sends nothing under these rules and with these members."""
+        self.objection: str | None = None
         self.is_withheld: Callable[[], bool] = lambda: False
         """Says whether the member's data must not be used under any terms, as after it left a study."""
 
     def may_disclose(self) -> bool:
         """Return whether the node may send what comes from the member's data now; for any thread."""
-        return self.is_given and not self.is_withheld()
+        return self.is_given and self.objection is None and not self.is_withheld()
 
     def covers(self, config: FederationConfig) -> bool:
         """Return whether the member has accepted the terms of a configuration; for any thread."""
         accepted = self._consent.terms
         is_accepted = accepted is not None and not weakened(accepted, MemberTerms.of(config))
-        return is_accepted and not self.is_withheld()
+        return is_accepted and self.objection is None and not self.is_withheld()
 
     def look(self) -> None:
-        """Compare again if the epoch, the announcement or the member's consent has changed.
+        """Ask the site's limits; compare again if the epoch, the announcement or the consent has changed.
 
         Raises:
             ConfigurationError: the member's file is damaged.
         """
+        before, self.objection = self.objection, self.limits(self._chain.config, self._chain.view.members)
+        if before != self.objection:
+            self._seen = None
+            self._reporter.report(TERMS, self.objection or "the study is within this site's limits again")
+        self._compare()
+
+    def _compare(self) -> None:
         view, coming = self._chain.view, self._chain.view.next_epoch
         has_next_rules = coming is not None and self._blobs.has(coming.config_hash)
         seen = view.epoch, self._chain.obstacle, view.proposed, has_next_rules, self._stamp()
@@ -131,11 +142,13 @@ class Consenting:
     def _tell(self) -> None:
         told, self._told = self._told, self._consent.offers
         self._reporter.unhindered(TERMS)
+        if self.objection is not None:
+            self._reporter.hindered(TERMS, self.objection)
         for offer in self._told:
             said = f"{offer.what} {offer.remedy}"
             if offer.in_force:
                 self._reporter.hindered(TERMS, said)
             if offer not in told:
                 self._reporter.report(TERMS, said)
-        if self.is_given and not self._chain.obstacle and any(offer.in_force for offer in told):
+        if self.may_disclose() and not self._chain.obstacle and any(offer.in_force for offer in told):
             self._reporter.report(TERMS, "this member has accepted the terms in force, and sends again")

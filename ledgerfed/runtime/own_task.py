@@ -35,6 +35,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.health.state_reporter import StateReporter
 from ledgerfed.runtime.node_setup import NodeSetup
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.studies.limits import SiteLimits
 from ledgerfed.runtime.task import Recorder, Seat, Task, task_for
 
 FIRST_RETRY, LONGEST_RETRY = 2.0, 120.0
@@ -99,6 +100,7 @@ class OwnTask:
         self._may_fail, self._excuse = may_fail, excuse
         self._files = ExitStack()
         self._opened: tuple[Task, NodeSetup, TaskMaker] | None = None
+        self._limits: SiteLimits | None = None
         self._why = ""
         self.error: BaseException | None = None
         """Why the stand-in is used, if the task has failed."""
@@ -112,7 +114,11 @@ class OwnTask:
 
     def make(self, node: NodeContext) -> NodeTask:
         """Return an agent's task: the member's, or the stand-in."""
-        return stand_in(node, self._why) if self._opened is None else self._opened[2](node)
+        if self._opened is None:
+            return stand_in(node, self._why)
+        if self._limits is not None:
+            node.consenting.limits = self._limits
+        return self._opened[2](node)
 
     def recorder(self, config: FederationConfig, seat: Seat) -> Recorder | None:
         """Return what keeps the member's results; None for a stand-in, and for a node without a site."""
@@ -154,6 +160,8 @@ class OwnTask:
             setup = self._current()
             with _LOADING:
                 task = task_for(setup.file.config)
+            if setup.site is not None:
+                self._limits = SiteLimits(setup.site, setup.file.config, setup.signer.address)
             make = setup.task or self._files.enter_context(_node_task(task, setup))
         except (Exception, SystemExit) as error:  # noqa: BLE001 - raised again, or told
             self._fail(error)

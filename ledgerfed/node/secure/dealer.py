@@ -112,7 +112,8 @@ class Dealer:
         view = self._chain.view
         dealt = self._recalled()
         if not self._node.consenting.may_disclose():
-            return "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
+            unaccepted = "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
+            return self._node.consenting.objection or unaccepted
         until = self._node.archive.reputations(self._chain.config, view)[self._chain.index].quarantined_until
         is_convicted = until >= view.round or self._chain.index in view.faulted
         if is_convicted and not self._chain.config.roster:  # no sum of a fixed roster can do without it

@@ -24,6 +24,7 @@ from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.modalities.withdrawn import Withdrawn
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.hashing import Hash
 from ledgerfed.store.lock import locked
 from ledgerfed.tables.source import Source
 
@@ -41,7 +42,7 @@ class About(Record):
 
     name: str
     outline: Outline
-    salt: bytes
+    salt: Hash
     known_by: tuple[KnownBy, ...] = ()
     how: str = ""
     tables: tuple[str, ...] = ()
@@ -95,7 +96,7 @@ def read_patients(path: Path) -> PatientRecord | None:
         if document["version"] > VERSION:
             raise NewerVersionError(f"a later release has written {path}; upgrade ledgerfed")
         record = PatientRecord(About.from_document(document["study"]), frozenset(document["marks"]))
-        if not record.about.salt or any(len(bytes.fromhex(mark)) != 16 for mark in record.marks):
+        if any(len(bytes.fromhex(mark)) != 16 for mark in record.marks):
             raise ValueError("a hash is cut short")
     except FileNotFoundError:
         return None

@@ -2,6 +2,7 @@
 
 Rules:
 - the proposer's node deploys a study once its charter is due;
+- a node declines what is against its site's policy, and starts no such study of its own;
 - a node takes a study up only if its member has approved it here, and has not left;
 - a study that is closed gets its final bundle;
 - what fails for one study is told, tried again after a pause, and holds up no other.
@@ -27,6 +28,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.control import Stopped
 from ledgerfed.runtime.running import DutyStep, Running
 from ledgerfed.runtime.storage.directory import JOINED, require_founded
+from ledgerfed.runtime.studies.declining import Declining
 from ledgerfed.runtime.studies.deploying import deploy_study, take_up
 from ledgerfed.runtime.studies.exchange import StudyExchange
 from ledgerfed.runtime.studies.final_bundle import FinalBundles
@@ -70,6 +72,7 @@ class _Agreement:
             index=running.agent.index,
             on_refused=self._refused,
         )
+        self._declining = Declining(running.home, self._me, self._control.tell)
         self._present: tuple[bytes, ...] = ()
         self._ever: frozenset[bytes] = frozenset()
         self._asked: set[str] = set()
@@ -95,6 +98,7 @@ class _Agreement:
         records = self._exchange.look(self._ever)
         for name, error in self._book.damaged.items():
             self._control.tell.once("trouble", str(error), study=name)
+        self._declining.look()
         for record in records:
             self._tell_news(record)
             self._guarded(record.name, partial(self._advance, record))
@@ -115,6 +119,7 @@ class _Agreement:
     def _advance(self, record: StudyRecord) -> None:
         tell, folder = self._control.tell, record.folder
         self.bundles.look(record)
+        record = self._declining.answered(record)
         is_own = record.proposal.author == self._me
         if is_own and (charter := record.due_charter(self._present, int(time.time()))):
             start = deploy_study(self._running, record, charter, self._control.pause)

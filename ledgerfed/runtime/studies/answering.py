@@ -24,6 +24,8 @@ from ledgerfed.membership.studies.genesis import (
     require_fit_for_study,
     settings_of,
 )
+from ledgerfed.membership.studies.outline import Outline
+from ledgerfed.membership.studies.policy import read_policy
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.network import Links
@@ -52,6 +54,7 @@ from ledgerfed.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
+from ledgerfed.runtime.studies.site_view import admitted, require_allowed
 from ledgerfed.runtime.task import task_for, task_named
 from ledgerfed.store.chain_place import remembered_chain
 from ledgerfed.store.study_folders import STUDIES
@@ -150,11 +153,13 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
         predecessor=predecessor,
     )
     require_table_spared(book.home, founder.source.place, *founder.places.values())
+    require_allowed(book.home, offer.name, Outline(task=founder.task_name), len(invited))
     with book.draft() as folder:
         founder = task.found(folder, replace(founder, decisions=decisions), tell)
         stake = _told(task.stake(founders_site(folder, founder, tell), founder.decisions), tell)
         proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
-        proposal = replace(proposal, planned=configuration_for(proposal, len(invited)).hash())
+        config = configuration_for(proposal, len(invited))
+        proposal = replace(proposal, planned=config.hash())
         configuration_for(proposal, least)  # the settings must also hold with the fewest members
         startup = replace(
             startup_of(founder.decisions, "", None, founder.source.resolved(), Links()),
@@ -164,8 +169,12 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
         )
         remember(folder, startup)
         signed = SignedProposal(proposal, signer.sign_digest(study_digest(file.federation, proposal)))
-        approval = _signed(signer, StudyRecord(folder=folder, signed=signed), Stance.APPROVE, stake=stake)
-        return book.add_proposal(signed, folder, approval)
+        with admitted(proposal, config, startup.site(folder, tell)):
+            record = StudyRecord(folder=folder, signed=signed)
+            approval = _signed(
+                signer, record, Stance.APPROVE, stake=stake, least=read_policy(book.home).least_members
+            )
+            return book.add_proposal(signed, folder, approval)
 
 
 def require_approvable(home: Path, name: str) -> bool:
@@ -182,7 +191,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
 
     A member of a study that has started signs nothing, and only corrects where its files are.
     Raises:
-        ConflictError: the study takes no approval, or none of this member.
+        ConflictError: the study takes no approval, or none of this member; or the site's policy refuses it.
         LedgerFedError: the files or options do not fit the study; nothing is signed.
     """
     book = StudyBook(home)
@@ -191,6 +200,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     _require_open(record, signer.address)
     proposal, folder = record.proposal, record.folder
     _require_least(brought.least, len(proposal.invited))
+    require_allowed(book.home, name, Outline.proposed(proposal), len(proposal.invited))
     require_named(proposal.task, brought.task)
     _require_true_chain(book.home, record)
     settings, config = settings_of(proposal), planned_configuration(proposal)
@@ -217,11 +227,13 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
     record = book.record_in(folder)
     _require_open(record, signer.address)  # it may have started while the files were read
-    is_signed = _is_approved(record, signer.address, stake, brought.least)
-    remember(folder, startup)
-    if not is_signed:
-        approval = _signed(signer, record, Stance.APPROVE, stake=_told(stake, tell), least=brought.least)
-        book.add_answer(record, approval)
+    least = max(brought.least, read_policy(book.home).least_members)
+    is_signed = _is_approved(record, signer.address, stake, least)
+    with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
+        remember(folder, startup)
+        if not is_signed:
+            approval = _signed(signer, record, Stance.APPROVE, stake=_told(stake, tell), least=least)
+            book.add_answer(record, approval)
     return book.record_in(folder)
 
 

@@ -1,7 +1,7 @@
 """Says at each step of a running study whether the site's limits let it have more data.
 
 Rules:
-- the limits are the site's policy as it is now, and the least number of members in its signed approval;
+- the limits are the site's policy as it is now. `membership.studies.departures` keeps the signed ones;
 - a study that breaks one gets no updates and no scores, and gets them again once it breaks none. The site
   stays a member, since only its operator can leave. A damaged policy counts as broken;
 - patients are recorded when the node starts, and when a table has changed. A directory without studies and
@@ -70,7 +70,7 @@ class SiteLimits:
             return None
         return (
             f"this site sends nothing, since the study breaks its limits: {'; '.join(objections)}. Leave the "
-            f"study, or change {self._policy_path} if the limit is there"
+            f"study, or change {self._policy_path}"
         )
 
     def _is_watched(self, config: FederationConfig) -> bool:
@@ -86,10 +86,6 @@ class SiteLimits:
         policy, outline = self._read_policy(), Outline.of(config)
         present = len({*members} - {VACANT, *(record.leavers if record else ())})
         yield from policy.objections(outline, present)
-        approvals = () if record is None or record.start is None else record.start.start.approvals
-        for answer in (one.answer for one in approvals if one.answer.author == self._address):
-            if policy.min_partners < present < answer.least:
-                yield f"it has {present} members, and this site approved it for {answer.least} or more"
         has_budget = policy.max_epsilon is not None and outline.epsilon is not None
         if self._failure is not None and (has_budget or (policy.min_patients and self._count is None)):
             raise ConfigurationError(self._failure)

@@ -109,8 +109,8 @@ def require_allowed(home: Path, name: str, outline: Outline, members: int) -> No
 @contextmanager
 def admitted(
     proposal: StudyProposal, config: FederationConfig, site: Site, *, has_started: bool = False
-) -> Iterator[int]:
-    """Record the patients that a site brings, and yield the least members for its approval.
+) -> Iterator[None]:
+    """Record the patients that a site brings; its approval is signed within the `with` statement.
 
     Raises:
         ConflictError: the study or the data are against the site's policy, or a patient has withdrawn.
@@ -132,9 +132,9 @@ def admitted(
             anew=not has_started,
         )
         try:
-            yield view.least
-        except LedgerFedError:
-            if is_first:
+            yield
+        except BaseException:
+            if is_first:  # a record without a study would count for good
                 path.unlink()
             raise
 
