@@ -202,6 +202,18 @@ def test_a_proposal_with_a_stranger_waits_until_that_one_is_a_member(sites):
     assert [one.name for one in north.look(members)] == ["visits"]
 
 
+def test_a_member_that_has_no_answer_just_after_a_restart_is_not_blamed(sites):
+    sites.propose("south", "visits", TABLES / "south.csv", target="visits")
+    refused, members = [], require_founded(sites.home("north")).addresses
+    north, south, again = exchanges(sites, ("north", "south", "south"), refused)
+    south.look(members)
+    south._held = {}
+    assert north.look(members) == []
+    again.look(members)
+    assert [one.name for one in north.look(members)] == ["visits"]
+    assert not refused
+
+
 def test_a_damaged_study_hides_no_other(sites):
     record = proposed(sites)
     sites.propose("south", "other", TABLES / "south.csv", target="visits")

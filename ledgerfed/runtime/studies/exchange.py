@@ -140,7 +140,8 @@ class StudyExchange:
                 fetches += 1
                 data = self._transport.request(sender, DOSSIER, holding.proposal, self._index)
                 try:
-                    self._keep(_Dossier.from_bytes(data))
+                    if data:  # a node that has just started again has none yet, and sends a new inventory
+                        self._keep(_Dossier.from_bytes(data))
                 except _REFUSED as error:
                     self._refuse(sender, error)
                 self._take_stock()
