@@ -74,10 +74,10 @@ def test_two_sites_get_the_pooled_fit_from_hidden_updates_and_are_told_once(tmp_
         assert [len(told(node)) for node in (north, south, again)] == [1, 1, 0]
         assert "few-members" in called("status", "--dir", "south", "--json").out
         verified(Path("south"))
+        ok("audit", "report", "--dir", "south", "-o", "report.html")
 
     for name in ("north", "south"):
         assert max(fit_errors(lf.open(name).results["deaths"], pooled_glm(rows, MODEL, "binomial"))) < 0.01
-    ok("audit", "report", "south.zip", "-o", "report.html")
     assert "no fault is tolerated" in Path("report.html").read_text()
 
 

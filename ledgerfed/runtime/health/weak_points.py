@@ -90,7 +90,8 @@ def _few(layout: Dependencies) -> Iterator[Concern]:
         yield Concern(
             "few-members",
             " ".join(f"{line[0].upper()}{line[1:]}." for line in layout.caveats),
-            "Admit more members (`ledgerfed invite`). Until there are four, each keeps a backup of its key.",
+            "Let each member keep a backup of its key, or admit more (`ledgerfed invite`); in a plan of "
+            "sums, later members bring no rows.",
         )
 
 
