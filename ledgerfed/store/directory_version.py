@@ -4,8 +4,8 @@ Rules:
 - whoever opens a directory asks for its version first, and changes nothing in one of a later release;
 - the version stands for every file in the directory that names none itself: a change to one raises it;
 - the marker is written when the directory is up to date, never before;
-- a directory gets version 4 with the first store of a study, and until then keeps 3. Earlier releases would
-  put a study's shares into a backup, and leave its journal out;
+- a directory gets version 4 with the first store of a study, or if its federation has one ports; else it
+  keeps 3. Earlier releases would put a study's shares into a backup, and leave its journal out;
 - the first two versions have no marker: version 1 names its federation in `federation.json`.
 """
 
@@ -60,7 +60,7 @@ def version_in(marker: bytes, directory: object) -> int:
         ) from error
 
 
-def mark_current(directory: Path) -> None:
+def mark_current(directory: Path, *, has_one_port: bool = False) -> None:
     """Note that a directory has the version that its files need; a read-only one stays as it is.
 
     Raises:
@@ -69,7 +69,8 @@ def mark_current(directory: Path) -> None:
     """
     if is_study(directory):
         _mark(consortium_home(directory), DIRECTORY.version)
-    _mark(directory, DIRECTORY.version if is_study(directory) else WITHOUT_STUDIES)
+    needs_newest = has_one_port or is_study(directory)
+    _mark(directory, DIRECTORY.version if needs_newest else WITHOUT_STUDIES)
 
 
 def _mark(directory: Path, version: int) -> None:

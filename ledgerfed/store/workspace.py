@@ -14,6 +14,7 @@ from ledgerfed.store.journal import Journal
 from ledgerfed.store.migrated_copy import MigratedCopy, is_read_only
 from ledgerfed.store.migrations import upgrade
 from ledgerfed.store.outbox import Outbox
+from ledgerfed.store.port_note import read_port_note
 from ledgerfed.store.shares import SHARES, ShareStore
 from ledgerfed.store.states import States
 
@@ -73,7 +74,7 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
             original, database = database, MigratedCopy(database)
             original.close()
         else:
-            mark_current(directory)
+            mark_current(directory, has_one_port=read_port_note(directory).is_usual)
         return Store(directory, database)
     except BaseException:
         database.close()

@@ -12,16 +12,18 @@ from support.node_processes import called
 from ledgerfed.errors import ConflictError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.studies.genesis import configuration_of
-from ledgerfed.network import Peer
+from ledgerfed.network import Links, Peer
 from ledgerfed.node.restore_mark import _ENTRY, _STEP
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.runtime.members.leaving import studies_of
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.directory import Startup, remember, remembered, require_founded
 from ledgerfed.runtime.storage.upgrade import require_no_open_study
 from ledgerfed.runtime.studies.answering import answer_study
 from ledgerfed.runtime.studies.restored import mark_if_in_doubt, may_start
 from ledgerfed.store import open_store
 from ledgerfed.store.directory_version import require_known
+from ledgerfed.store.port_note import PortNote, write_port_note
+from ledgerfed.tables.source import Source
 
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"
 SHARE = b"a share of another member's update"
@@ -92,6 +94,16 @@ def test_only_what_has_studies_gets_the_versions_that_earlier_releases_refuse(si
     assert require_known(sites.home("coast")) == 3  # it only holds the others' signed documents
     shutil.rmtree(sites.home("coast") / "studies")
     assert json.loads(backed_up(sites, "coast")[1]["backup.json"])["format"] == "ledgerfed-backup-2"
+
+
+def test_a_partner_with_one_port_is_restored_with_one_port(sites):
+    home = sites.home("coast")
+    remember(home, Startup("wss://north.example:443", None, Source(""), 1, 1, Links()))
+    write_port_note(home, PortNote(is_usual=True))
+    backed_up(sites, "coast")
+    sites.done("new", "restore", sites.root / "coast.backup", "--listen", "coast.example:443")
+    assert remembered(sites.home("new")).url == "wss://coast.example:443"
+    assert require_known(sites.home("new")) == 4
 
 
 def test_a_restore_marks_the_journal_of_each_study_that_has_begun(sites):

@@ -312,7 +312,7 @@ class ChainAccess:
     def _tell_waiting(self, setup: NodeSetup, place: ChainPlace) -> None:
         if place.url or not place.number:
             where = f"the chain of {name_of(setup.file, place.host)} does not answer at"
-            remedy = "if it is lost, a quorum moves it with `ledgerfed chain move NAME`"
+            remedy = "if it is lost, a quorum moves it with `ledgerfed chain move NAME --at HOST:PORT`"
             said = f"{where} {shown_url(place.url or setup.rpc)}. Trying again until it answers; {remedy}"
             self._control.tell("waiting", said)
         elif place.host != setup.signer.address:

@@ -43,6 +43,7 @@ from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import BUILT_IN, CONSORTIUM
 from ledgerfed.protocol.versions import BACKUP
+from ledgerfed.runtime.own_port import usual_address
 from ledgerfed.runtime.storage.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
 from ledgerfed.runtime.storage.directory import (
     CLIENT_LOG,
@@ -177,6 +178,7 @@ def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
         DECISIONS: "the founders' decisions",
         JOINED: "the node's settings",
         "statement.json": "the member's statement",
+        "policy.toml": "the site's policy",
         DATABASE: "the journal of what the node has signed",
         CHAIN: "the chain",
     }
@@ -417,6 +419,7 @@ def _settle(draft: Path, data: str | None, listen: str | None, moved: Places) ->
         )
     source = startup.source if data is None else replace(startup.source, place=data).resolved()
     places = {**startup.modalities, **moved}
-    remember(draft, replace(startup, source=source, address=listen or startup.address, modalities=places))
+    address = usual_address(draft, listen) if listen else startup.address
+    remember(draft, replace(startup, source=source, address=address, modalities=places))
     with suppress(NotFoundError):
         replace(member_data(draft), source=source, modalities=places).write(draft)

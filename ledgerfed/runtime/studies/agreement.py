@@ -23,7 +23,7 @@ from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.charter import Stance
+from ledgerfed.protocol.charter import Charter, Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.control import Stopped
 from ledgerfed.runtime.running import DutyStep, Running
@@ -32,6 +32,7 @@ from ledgerfed.runtime.studies.declining import Declining
 from ledgerfed.runtime.studies.deploying import deploy_study, take_up
 from ledgerfed.runtime.studies.exchange import StudyExchange
 from ledgerfed.runtime.studies.final_bundle import FinalBundles
+from ledgerfed.runtime.studies.restored import may_start
 from ledgerfed.store.study_folders import study_held
 
 LOOK_SECONDS: Final = 0.5
@@ -121,7 +122,8 @@ class _Agreement:
         self.bundles.look(record)
         record = self._declining.answered(record)
         is_own = record.proposal.author == self._me
-        if is_own and (charter := record.due_charter(self._present, int(time.time()))):
+        charter = record.due_charter(self._present, int(time.time())) if is_own else None
+        if charter is not None and self._may_start(record, charter):
             start = deploy_study(self._running, record, charter, self._control.pause)
             record = self._book.record_in(folder)
             if record.stage is Stage.PROPOSED:  # its member may have withdrawn it meanwhile
@@ -137,7 +139,17 @@ class _Agreement:
             said = (
                 f"you have approved {record.name!r}, but {folder / JOINED}, which names your files, is lost"
             )
-            tell.once("trouble", f"{said}; restore a later backup, or leave the study", study=record.name)
+            remedy = f"name them again with `ledgerfed study approve {record.name} TABLE`, or leave the study"
+            tell.once("trouble", f"{said}; {remedy}", study=record.name)
+
+    def _may_start(self, record: StudyRecord, charter: Charter) -> bool:
+        caught_up = self._exchange.caught_up()
+        heard = [address for index, address in enumerate(self._present) if index in caught_up]
+        if may_start(self._running.store.journal, charter, heard):
+            return True
+        said = f"this directory was restored, and asks the members of {record.name!r} whether it has started"
+        self._control.tell.once("waiting", f"{said}; their nodes must run", study=record.name)
+        return False
 
     def _tell_news(self, record: StudyRecord) -> None:
         before, name = self._told.get(record.name), record.name

@@ -109,6 +109,10 @@ class StudyExchange:
                 self._fetch(sender)
         return self._take_stock()
 
+    def caught_up(self) -> set[int]:
+        """Return the members whose documents this node has, as their last inventories list them."""
+        return self._heard.keys() - self._wanted.keys()
+
     def _take_stock(self) -> list[StudyRecord]:
         records = [*self._book.read().values()]
         if records != self._records:
