@@ -157,7 +157,9 @@ def study_approve(
         _confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
     approve_study(directory, name, brought, tell)
     site = site_view(directory, name, None, tell)
-    said = f"{name!r} uses these files from now on" if is_member else f"you have approved {name!r}"
+    said = (
+        f"your node uses these files for {name!r} from now on" if is_member else f"you have approved {name!r}"
+    )
     unread = site.lines() if yes else ()
     _tell_signed(directory, name, said, as_json, {"site": site.document()}, unread, is_signed=not is_member)
 
@@ -273,11 +275,12 @@ def _tell_signed(
     *,
     is_signed: bool = True,
 ) -> None:
-    """Print what was done, how the study stands now, and whether the others hear of it."""
+    """Print what was done, and after a signature how the study stands and whether the others hear of it."""
     from ledgerfed.runtime.studies.overview import node_runs, summary_named
 
     study, runs = summary_named(directory, name), node_runs(directory)
-    lines = [*before, said, f"{name}: {study.state}; {study.detail}", *[NOT_TOLD] * (is_signed and not runs)]
+    after = [f"{name}: {study.state}; {study.detail}", *[NOT_TOLD] * (not runs)] if is_signed else []
+    lines = [*before, said, *after]
     emit({**(more or {}), **study.document(), "node_runs": runs}, as_json=as_json, lines=lines)
 
 

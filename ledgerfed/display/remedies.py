@@ -17,14 +17,17 @@ OF_RULES: Final = (
 """The same; in a consortium without any study they mean its own contract."""
 OF_MEMBERS: Final = ("status", "peers", "motions", "remove", "statement check")
 """Without `--study` these mean the consortium."""
-_COMMAND: Final = re.compile(
-    rf"`ledgerfed (?:{'|'.join((*OF_RESULTS, *OF_RULES, *OF_MEMBERS))})(?: [^`]*)?(?=`)"
-)
+_NAMES: Final = "|".join(sorted((*OF_RESULTS, *OF_RULES, *OF_MEMBERS), key=len, reverse=True))
+_QUOTED: Final = re.compile(rf"`ledgerfed (?:{_NAMES})(?: [^`]*)?(?=`)")
+_BARE: Final = re.compile(rf"(?:^|(?<= ))ledgerfed (?:{_NAMES})(?= |$)")
 _HAS_A_PLACE: Final = re.compile(r" --(study|dir|bundle)\b")
 
 
 def in_study(text: str, study: str) -> str:
-    """Return the text with `--study` added to each command in backticks that takes it and has no place."""
-    return _COMMAND.sub(
-        lambda found: found[0] if _HAS_A_PLACE.search(found[0]) else f"{found[0]} --study {study}", text
-    )
+    """Return the text with `--study` added to each command that takes it and names no place.
+
+    A command stands in backticks, or goes on to the end of the text.
+    """
+    option = f" --study {study}"
+    text = _BARE.sub(lambda found: found[0] + option * (not _HAS_A_PLACE.search(text, found.end())), text)
+    return _QUOTED.sub(lambda found: found[0] + option * (not _HAS_A_PLACE.search(found[0])), text)

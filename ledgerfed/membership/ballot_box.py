@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any, Final, Self, TypeVar
 
+from ledgerfed.display.remedies import in_study
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.federation_file import (
@@ -32,6 +33,7 @@ from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.hashing import Address, Hash, Signature
 from ledgerfed.protocol.quorum import Threshold, at_least
 from ledgerfed.store.lock import locked
+from ledgerfed.store.study_folders import STUDIES, is_study
 
 OWN, COUNT, PROPOSALS = "votes.json", "motions.json", "proposals"
 DEFAULT_HOME: Final = "ledgerfed-node"
@@ -160,9 +162,12 @@ class BallotBox:
         self, motion: Motion, file: FederationFile, count: Count, cast: set[bytes], valid: set[bytes]
     ) -> dict[str, Any]:
         standing = count.standing
-        command = motion.command(file)
+        command, their_home = motion.command(file), DEFAULT_HOME
+        if is_study(self._home):  # without its name, `remove` would mean the whole consortium
+            name = self._home.resolve().name
+            command, their_home = in_study(command, name), f"{DEFAULT_HOME}/{STUDIES}/{name}"
         if isinstance(motion, Amendment):
-            theirs = f"{DEFAULT_HOME}/{PROPOSALS}/{label(motion)}.json"
+            theirs = f"{their_home}/{PROPOSALS}/{label(motion)}.json"
             command += f" {theirs if count.own in cast else shlex.quote(str(self.proposal(motion)))}"
         has_owner_voted = standing.owner in cast
         if not standing.quorum or (has_owner_voted and is_up_to_owner(motion, file, standing.owner)):

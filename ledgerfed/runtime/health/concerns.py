@@ -144,7 +144,7 @@ def _of_study(
             _for_reader(Concern(STUDY_FAILS, f"It fails here: {reason}.", remedy, stops=True), at_home),
         )
     elif condition.state is StudyState.PAUSED:
-        remedy = f"Its results stay. `ledgerfed study close {name}` ends it, and a successor can go on."
+        remedy = "Its results so far stay."
         found = (Concern(STUDY_HELD_UP, f"It is paused: {reason}.", remedy, stops=True), *found)
     return tuple(
         replace(one, what=in_study(one.what, name), remedy=in_study(one.remedy, name)) for one in found

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from shutil import disk_usage
 from typing import Final
@@ -29,8 +29,10 @@ from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import is_study, study_folders
 
-_OF_A_STUDY: Final = ("few-members", "owner", "committee", "min-updates", "fixed-roster")
-"""The other weak points are those of the consortium's chain, links and directory."""
+_OF_MEMBERS: Final = ("few-members", "committee", "min-updates")
+_NO_NEWCOMER: Final = (
+    "Let each member keep its node running, and a backup; only a successor can have more members."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +71,8 @@ def _weak_points(home: Path, file: FederationFile, node: NodeSight | None) -> tu
     """Return those of a study's own members, or of the consortium, whose own contract may have no rounds."""
     found = weak_points(_dependencies(home, file, node), namer(file.names))
     if is_study(home):
-        return tuple(one for one in found if one.kind in _OF_A_STUDY)
+        of_sums = tuple(one for one in found if one.kind == "fixed-roster")
+        return *(replace(one, remedy=_NO_NEWCOMER) for one in found if one.kind in _OF_MEMBERS), *of_sums
     return tuple(one for one in found if one.kind != "min-updates" or file.config.task_name != CONSORTIUM)
 
 
