@@ -41,7 +41,11 @@ NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
 TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
+<<<<<<< ours
 STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
+=======
+LINK_FAILS: Final = "link-fails"
+>>>>>>> theirs
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
 FULL_BYTES: Final = 1 << 18
@@ -50,6 +54,7 @@ TITLES: Final = {
     DISK_FULL: "The disk of this directory is full.",
     NODE_STOPPED: "This member's node does not run.",
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
+    LINK_FAILS: "This member's node cannot link to another node or a relay.",
     QUORUM_MISSING: "Too few members are heard to certify a round.",
     RULES_MISSING: "This member's node cannot follow the rules in force.",
     TERMS_CHANGED: "New terms disclose more than this member has accepted.",
@@ -431,6 +436,9 @@ def _of_this_member(
         if is_needed:
             remedy = "Every sum needs this member, so the plan waits for it."
         yield concern(NODE_SITS_OUT, why, remedy)
+    for failure in (note.get("link_failures") or {}).values():
+        why, _, remedy = failure.partition("; ")
+        yield concern(LINK_FAILS, f"A link fails: {why}", f"{remedy[:1].upper()}{remedy[1:]}.")
     if unread := note.get("unread"):
         remedy = "Mend the file or the database; the node reads it again by itself."
         yield concern(DATA_UNREADABLE, f"This member's data cannot be read: {unread}", remedy)
