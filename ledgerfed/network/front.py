@@ -22,7 +22,7 @@ from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from http import HTTPStatus
 from socket import socket
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from websockets.asyncio.server import Server, ServerConnection, serve
 from websockets.exceptions import ConnectionClosed
@@ -36,7 +36,7 @@ from ledgerfed.network.tls import TlsKey, require_signed
 from ledgerfed.network.web_server import listen
 from ledgerfed.tunnel.address import SERVICES
 from ledgerfed.tunnel.admission import ADMITTED, NONCE_BYTES, Claim, Refusal, statement
-from ledgerfed.tunnel.carrying import SETTINGS, carry, hang_up, local_socket
+from ledgerfed.tunnel.carrying import SETTINGS, Outer, carry, hang_up, local_socket
 from ledgerfed.tunnel.loop import in_loop, spawn
 from ledgerfed.tunnel.services import LOOPBACK, Service, note_open, offered
 
@@ -60,6 +60,10 @@ class FrontSettings:
     certificate_key: str = ""
 
 
+class _Accepted(Outer, ServerConnection):
+    """A WebSocket that a caller has opened."""
+
+
 class _RefusedError(Exception):
     """A caller is not admitted; the argument is the `Refusal`."""
 
@@ -78,7 +82,7 @@ class Front:
         else:
             own = key.server_context(settings.host)
             self._arrivals = Arrivals(lambda: own)
-        self._admitted: dict[ServerConnection, bytes] = {}
+        self._admitted: dict[_Accepted, bytes] = {}
         self._counts = Counter[bytes]()
         host, _, port = settings.bind.rpartition(":")
         listener = listen(host.strip("[]"), int(port), remedy)
@@ -92,10 +96,12 @@ class Front:
 
     async def _start(self, listener: socket) -> Server:
         def arrival(*arguments: Any, **named: Any) -> Arrival:
-            return Arrival(self._arrivals, ServerConnection(*arguments, **named))
+            return Arrival(self._arrivals, _Accepted(*arguments, **named))
 
         hooks: dict[str, Any] = {"create_connection": arrival, "process_request": _refuse_other_paths}
-        return await serve(self._serve, sock=listener, server_header=None, **hooks, **SETTINGS)
+        return await serve(
+            handler=cast("Any", self._serve), sock=listener, server_header=None, **hooks, **SETTINGS
+        )
 
     async def _stop(self) -> None:
         self._server.close(close_connections=False)
@@ -106,13 +112,14 @@ class Front:
         with suppress(TimeoutError):  # one that has just arrived ends at its deadline
             await asyncio.wait_for(self._server.wait_closed(), 1)
 
-    async def _serve(self, outer: ServerConnection) -> None:
+    async def _serve(self, outer: _Accepted) -> None:
         name = "" if outer.request is None else outer.request.path[1:]
         try:
             service, holder = await self._identified(outer, name)
             with self._counted(outer, holder), closing(local_socket()) as inner:
                 await _connect(inner, service)
                 self._arrivals.admit(outer)
+                outer.divert()
                 await outer.send(ADMITTED)
                 checking = spawn(_end_when_unwelcome(outer, service, holder))
                 try:
@@ -127,7 +134,7 @@ class Front:
             _log.warning("the port cannot admit a caller to its %s: %s", name, error)
             await hang_up(outer, Refusal.NOT_OFFERED)
 
-    async def _identified(self, outer: ServerConnection, name: str) -> tuple[Service, bytes]:
+    async def _identified(self, outer: _Accepted, name: str) -> tuple[Service, bytes]:
         """Return the service that a caller may use, and its pass or the hash of its invitation's token."""
         nonce = secrets.token_bytes(NONCE_BYTES)
         await outer.send(nonce)
@@ -145,7 +152,7 @@ class Front:
         return found[1], holder
 
     @contextmanager
-    def _counted(self, outer: ServerConnection, holder: bytes) -> Iterator[None]:
+    def _counted(self, outer: _Accepted, holder: bytes) -> Iterator[None]:
         most = MAX_OF_MEMBER if len(holder) == PASS_BYTES else MAX_OF_INVITEE
         counted = holder[:PUBLIC_BYTES]
         if len(self._admitted) >= MAX_CONNECTIONS or self._counts[counted] >= most:
@@ -182,7 +189,7 @@ def opened_front(key: TlsKey, settings: FrontSettings, remedy: str) -> Iterator[
                 _fronts.pop(place).close()
 
 
-def _refuse_other_paths(outer: ServerConnection, request: Request) -> Response | None:
+def _refuse_other_paths(outer: _Accepted, request: Request) -> Response | None:
     is_known = request.path in (f"/{name}" for name in SERVICES)
     return None if is_known else outer.respond(HTTPStatus.NOT_FOUND, "not found\n")
 
@@ -205,7 +212,7 @@ async def _connect(inner: socket, service: Service) -> None:
         raise _RefusedError(Refusal.NOT_OFFERED) from None
 
 
-async def _end_when_unwelcome(outer: ServerConnection, service: Service, holder: bytes) -> None:
+async def _end_when_unwelcome(outer: _Accepted, service: Service, holder: bytes) -> None:
     def is_welcome() -> bool:
         try:
             return service.admits(holder) if len(holder) == PASS_BYTES else holder in service.invitations()

@@ -13,6 +13,7 @@ from ledgerfed.store.directory_version import from_fields
 
 FILE: Final = "port.json"
 AUTHORITIES: Final = "outer-ca.pem"
+_MAX_BYTES: Final = 1 << 14
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +35,9 @@ def read_port_note(home: Path) -> PortNote:
     """Return the note of a directory, an empty one if it has none."""
     path = home / FILE
     try:
-        note = from_fields(PortNote, json.loads(path.read_bytes()), path)
+        if len(data := path.read_bytes()) > _MAX_BYTES:  # nested deeply enough, JSON overflows the stack
+            raise ValueError(f"it has more than {_MAX_BYTES} bytes")
+        note = from_fields(PortNote, json.loads(data), path)
         for field in fields(note):
             if not isinstance(getattr(note, field.name), type(field.default)):
                 raise TypeError(f"{field.name} has the wrong type")

@@ -13,8 +13,7 @@ demand the key again in the inner TLS, and the door the invitation's secret.
 from __future__ import annotations
 
 import hmac
-import json
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final
 
@@ -52,19 +51,17 @@ class Claim:
         return cls(pin, credential.sign(said), credential.vouched)
 
     def to_bytes(self) -> bytes:
-        """Return the JSON object, with bytes in hexadecimal."""
-        return json.dumps(asdict(self), default=bytes.hex).encode()
+        """Return pin, proof and pass with a space between them, the last two in hexadecimal."""
+        return f"{self.pin} {self.proof.hex()} {self.vouched.hex()}".encode()
 
     @classmethod
     def from_bytes(cls, data: bytes) -> Claim:
         """Read a caller's message; InvalidValueError: it is malformed."""
         try:
-            found = json.loads(data)
-            if not found["pin"].isascii():
-                raise ValueError("its pin is none")
-            return cls(found["pin"], bytes.fromhex(found["proof"]), bytes.fromhex(found["vouched"]))
-        except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
-            raise InvalidValueError(f"this is no claim to be admitted: {error!r:.100}") from error
+            pin, proof, vouched = data.decode("ascii").split(" ")
+            return cls(pin, bytes.fromhex(proof), bytes.fromhex(vouched))
+        except ValueError as error:
+            raise InvalidValueError(f"this is no claim to be admitted: {error}") from error
 
 
 def statement(service: str, pin: str, nonce: bytes) -> bytes:

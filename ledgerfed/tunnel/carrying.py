@@ -15,7 +15,8 @@ from contextlib import suppress
 from typing import Any, Final
 
 from websockets.asyncio.connection import Connection
-from websockets.exceptions import ConnectionClosed
+from websockets.frames import DATA_OPCODES, Frame
+from websockets.protocol import Event, State
 
 from ledgerfed.tunnel.carriers import BUFFER_BYTES, carried
 
@@ -44,23 +45,106 @@ def local_socket() -> socket.socket:
     return made
 
 
-async def carry(outer: Connection, inner: socket.socket) -> None:
+class Outer(Connection):
+    """A WebSocket whose frames can go straight to a socket, and back.
+
+    Most messages are small, and a coroutine for each direction would cost as much as TLS and framing do.
+    """
+
+    _inner: asyncio.Transport | None = None
+    _held: list[bytes] | None = None
+
+    def divert(self) -> None:
+        """Keep all further frames for `attach`, and give none to `recv`."""
+        if self._held is None:
+            self._held = []
+            self.transport.pause_reading()
+
+    def attach(self, inner: asyncio.Transport) -> None:
+        """Write what has come since `divert`, and all that follows, to a socket."""
+        self._inner = inner
+        if not self.transport.is_closing():
+            self.transport.resume_reading()
+        inner.write(b"".join(self._held or ()))
+
+    def pass_on(self, data: bytes) -> None:
+        """Send bytes without waiting; the attached socket is not read while too many are unsent."""
+        if self.protocol.state is State.OPEN and not self.transport.is_closing():
+            for start in range(0, len(data), MAX_FRAME_BYTES):
+                self.protocol.send_binary(data[start : start + MAX_FRAME_BYTES])
+            self.transport.write(b"".join(self.protocol.data_to_send()))
+
+    def process_event(self, event: Event) -> None:
+        if self._held is None or not isinstance(event, Frame) or event.opcode not in DATA_OPCODES:
+            super().process_event(event)
+        elif self._inner is None:
+            self._held.append(bytes(event.data))
+        elif not self._inner.is_closing():
+            self._inner.write(event.data)
+
+    def pause_writing(self) -> None:
+        super().pause_writing()
+        if self._inner is not None:
+            self._inner.pause_reading()
+
+    def resume_writing(self) -> None:
+        super().resume_writing()
+        if self._inner is not None:
+            self._inner.resume_reading()
+
+
+class _Inner(asyncio.Protocol):
+    """The socket of this machine; `ended` is set when it has been closed."""
+
+    def __init__(self, outer: Outer) -> None:
+        self._outer = outer
+        self.ended = asyncio.Event()
+
+    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
+        self._outer.attach(transport)
+
+    def data_received(self, data: bytes) -> None:
+        self._outer.pass_on(data)
+
+    def connection_lost(self, _: Exception | None) -> None:
+        self.ended.set()
+
+    def pause_writing(self) -> None:
+        if not self._outer.transport.is_closing():
+            self._outer.transport.pause_reading()
+
+    def resume_writing(self) -> None:
+        if not self._outer.transport.is_closing():
+            self._outer.transport.resume_reading()
+
+
+async def carry(outer: Outer, inner: socket.socket) -> None:
     """Copy both ways until either side ends; then close both."""
-    inner.setblocking(False)
     carrier = outer.transport.get_extra_info("socket")
     if carrier is not None and hasattr(socket, "TCP_NOTSENT_LOWAT"):
         with suppress(OSError):  # it has ended already
             carrier.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, BUFFER_BYTES)
-    both = [asyncio.create_task(_outwards(outer, inner)), asyncio.create_task(_inwards(outer, inner))]
     try:
         with carried(inner, carrier):
-            await asyncio.wait(both, return_when=asyncio.FIRST_COMPLETED)
+            if not outer.transport.is_closing():
+                await _copy(outer, inner)
     finally:
-        for task in both:
-            task.cancel()
-        await asyncio.wait(both)
         inner.close()
         await hang_up(outer)
+
+
+async def _copy(outer: Outer, inner: socket.socket) -> None:
+    outer.divert()
+    near, protocol = await asyncio.get_running_loop().create_connection(lambda: _Inner(outer), sock=inner)
+    ends = [asyncio.create_task(end()) for end in (outer.wait_closed, protocol.ended.wait)]
+    try:
+        await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+        near.close()
+        await asyncio.wait(ends[1:], timeout=SETTINGS["close_timeout"])
+    finally:
+        near.abort()
+        for end in ends:
+            end.cancel()
 
 
 async def hang_up(outer: Connection, code: int = 1000) -> None:
@@ -71,18 +155,3 @@ async def hang_up(outer: Connection, code: int = 1000) -> None:
                 await outer.close(code)
     finally:
         outer.transport.abort()
-
-
-async def _outwards(outer: Connection, inner: socket.socket) -> None:
-    loop = asyncio.get_running_loop()
-    with suppress(OSError, ConnectionClosed):
-        while data := await loop.sock_recv(inner, MAX_FRAME_BYTES):
-            await outer.send(data)
-            await asyncio.sleep(0)  # neither call yields while it need not wait, and other tunnels do
-
-
-async def _inwards(outer: Connection, inner: socket.socket) -> None:
-    loop = asyncio.get_running_loop()
-    with suppress(OSError, ConnectionClosed):
-        while True:
-            await loop.sock_sendall(inner, await outer.recv(decode=False))

@@ -10,12 +10,11 @@ import asyncio
 import time
 from typing import Final
 
-from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
 
 from ledgerfed.tunnel.admission import ADMITTED, NONCE_BYTES, Claim
 from ledgerfed.tunnel.failures import Cause, DialError
-from ledgerfed.tunnel.outer import Target, open_outer
+from ledgerfed.tunnel.outer import Dialled, Target, open_outer
 from ledgerfed.tunnel.services import Key
 
 OPEN_SECONDS = 10.0
@@ -23,7 +22,7 @@ AGAIN_SECONDS, PASSWORD_AGAIN_SECONDS = 1.0, 300.0
 _failed: Final[dict[object, tuple[float, DialError]]] = {}
 
 
-async def dial(target: Target, credential: Key | bytes) -> ClientConnection:
+async def dial(target: Target, credential: Key | bytes) -> Dialled:
     """Return a WebSocket that is ready for the inner TLS; `credential` is as in `Claim.of`.
 
     Raises:
@@ -43,7 +42,7 @@ async def dial(target: Target, credential: Key | bytes) -> ClientConnection:
         raise
 
 
-async def _admitted(target: Target, credential: Key | bytes) -> ClientConnection:
+async def _admitted(target: Target, credential: Key | bytes) -> Dialled:
     route, outer, is_admitted = target.route(), None, False
     try:
         async with asyncio.timeout(OPEN_SECONDS):

@@ -13,7 +13,7 @@ import re
 import ssl
 from dataclasses import dataclass
 from functools import lru_cache, partial
-from typing import Any, Final
+from typing import Any, Final, cast
 from urllib.parse import urlsplit
 
 from cryptography import x509
@@ -24,7 +24,7 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.pins import pin_in, tls_context, usable_proxy_for
 from ledgerfed.tunnel.address import PREFIX
 from ledgerfed.tunnel.callers import callers
-from ledgerfed.tunnel.carrying import SETTINGS
+from ledgerfed.tunnel.carrying import SETTINGS, Outer
 from ledgerfed.tunnel.failures import Cause, Route
 
 _NODES_NAME: Final = re.compile(r"CN=([0-9a-f]{64})")
@@ -76,7 +76,11 @@ class _Connect(connect):
         return exc
 
 
-class _Unverified(ClientConnection):
+class Dialled(Outer, ClientConnection):
+    """A WebSocket to a one port."""
+
+
+class _Unverified(Dialled):
     """A connection whose certificate no authority has been asked about."""
 
     def __init__(self, target: Target, *arguments: Any, **named: Any) -> None:
@@ -91,7 +95,7 @@ class _Unverified(ClientConnection):
         await super().handshake(*arguments, **named)
 
 
-async def open_outer(target: Target) -> ClientConnection:
+async def open_outer(target: Target) -> Dialled:
     """Return an open WebSocket to a service.
 
     Raises:
@@ -106,17 +110,17 @@ async def open_outer(target: Target) -> ClientConnection:
             except _NeedsAuthorityError as found:
                 _issuers[place] = str(found)
         own = "".join(dict.fromkeys(caller.authorities() for caller in callers()))
-        return await _connected(target, _verifying(own), ClientConnection)
+        return await _connected(target, _verifying(own), Dialled)
     except InvalidProxy:
         raise ConfigurationError(_BAD_PROXY) from None  # its words have the password
     except (OSError, EOFError, UnicodeError, WebSocketException) as error:
         raise route.explained(error, _issuers.pop(place, "")) from None
 
 
-async def _connected(target: Target, tls: ssl.SSLContext, kind: Any) -> ClientConnection:
+async def _connected(target: Target, tls: ssl.SSLContext, kind: Any) -> Dialled:
     proxy = target.proxy()
     to_proxy: dict[str, Any] = {"proxy_ssl": tls_context()} if (proxy or "").startswith("https:") else {}
-    return await _Connect(
+    opened = await _Connect(
         f"{PREFIX}{target.place}/{target.service}",
         proxy=proxy,
         ssl=tls,
@@ -126,6 +130,7 @@ async def _connected(target: Target, tls: ssl.SSLContext, kind: Any) -> ClientCo
         **SETTINGS,
         **to_proxy,
     )
+    return cast("Dialled", opened)
 
 
 def _require_nodes_own(certificate: bytes, target: Target) -> None:

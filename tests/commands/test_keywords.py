@@ -85,7 +85,8 @@ def test_join_passes_each_option_on(calls):
     assert found == (Path("d"), partner, node.Run(rounds=2, poll=0.5), {})
 
 
-def test_a_member_that_names_its_task_needs_no_table(calls):
+def test_a_member_that_names_its_task_needs_no_table(calls, monkeypatch):
+    monkeypatch.setattr(node, "invites_to_consortium", lambda *_: False)
     assert called("join", "text").code == 2
     _, partner, *_ = both(calls, ["join", "text", "--task", "cox"], lambda: lf.join("text", task="cox"))
     assert (partner.task, partner.source) == ("cox", Source(""))
@@ -94,12 +95,15 @@ def test_a_member_that_names_its_task_needs_no_table(calls):
 def test_up_passes_each_option_on(calls):
     flags = "--dir d --file f.toml --next e.json --rpc http://a --public-rpc http://b --anchor-chain http://c"
     flags += " --keep-unusual --family auto --private --listen h:1"
+    flags += " --bind h:2 --certificate c.pem --certificate-key k.pem --outer-ca a.pem"
+    port = {"bind": "h:2", "certificate": "c.pem", "certificate_key": "k.pem", "outer_ca": "a.pem"}
     same = {"rpc": "http://a", "public_rpc": "http://b", "anchor_chain": "http://c", "keep_unusual": True}
     same |= {"family": "auto", "private": True, "listen": "h:1"}
-    keywords = CLIENT | same | {"directory": "d", "file": "f.toml", "following": ["e.json"]}
+    keywords = CLIENT | same | port | {"directory": "d", "file": "f.toml", "following": ["e.json"]}
     found = both(calls, ["up", *CLIENT_FLAGS.split(), *flags.split()], lambda: lf.up(**keywords))
     run = node.Run(rounds=None, poll=1.0, following=(Path("e.json"),))
-    assert found == (Path("d"), Path("f.toml"), run, same | {"client": OwnClient(**CLIENT)})
+    values = {"client": OwnClient(**CLIENT), "port": node.PortOptions(**port), "peers": ()}
+    assert found == (Path("d"), Path("f.toml"), run, same | values)
 
 
 @pytest.mark.parametrize(("name", "arguments"), [("init", ()), ("join", ("text",)), ("up", ())])

@@ -70,9 +70,7 @@ def test_a_stranger_may_send_little(silent):
     assert ends(connection)
 
 
-@pytest.mark.parametrize(
-    "claim", [b"", b"[]", b"[" * 9000, b'{"pin": 1}', b'{"pin": "\\ud800", "proof": "", "vouched": ""}']
-)
+@pytest.mark.parametrize("claim", [b"", b"[" * 9000, b" x ", b"\xff  ", b"   "], ids=range(5))
 def test_a_malformed_claim_is_refused(port, claim):
     async def code():
         outer = await open_outer(Target(port.place, CHAIN))

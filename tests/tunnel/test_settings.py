@@ -18,6 +18,14 @@ from ledgerfed.runtime.own_port import PortOptions, as_founded, remember_options
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.store.port_note import PortNote, read_port_note, write_port_note
 
+CLIENT = """
+import numpy
+class Own:
+    def get_parameters(self, config): return [numpy.ones(2, "f")]
+    def fit(self, parameters, config): return parameters, 1, {}
+    def evaluate(self, parameters, config): return 1.0, 1, {}
+"""
+
 
 @pytest.fixture
 def written(tmp_path):
@@ -49,11 +57,10 @@ def test_the_number_of_ports(written, lines, address, served):
     assert written(lines, address).serving(2) == served
 
 
+@pytest.mark.integration
 def test_init_of_a_task_writes_auto_and_reads_it_again(tmp_path):
     client = tmp_path / "client.py"
-    client.write_text(
-        "import numpy\nclass Own:\n    fit = evaluate = get_parameters = lambda *_, **__: [numpy.ones(2)]\n"
-    )
+    client.write_text(CLIENT)
     init(client=f"{client}:Own", file=tmp_path / "federation.toml")
     founder = read_founder(tmp_path / "federation.toml")
     assert (founder.ports.ports, founder.is_one_port) == ("auto", False)

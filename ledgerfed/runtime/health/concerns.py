@@ -41,11 +41,8 @@ NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
 TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
-<<<<<<< ours
 STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
-=======
 LINK_FAILS: Final = "link-fails"
->>>>>>> theirs
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
 FULL_BYTES: Final = 1 << 18
