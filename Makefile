@@ -35,6 +35,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies test-locks lowest-imports
+.PHONY: bench-tunnel system-programs
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -48,9 +49,15 @@ test: lint analyse test-installed
 test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)
 
-test-all: lint analyse $(CLIENTS) $(BROWSER) $(API_CLIENTS)
+test-all: system-programs lint analyse $(CLIENTS) $(BROWSER) $(API_CLIENTS)
 	$(PYTEST) -m "not torch" --hypothesis-profile "more examples" --ignore $(KILLS)
 	$(BIN)/pytest -s -m slow $(KILLS)
+
+# conda-forge has no squid, so these come from the system's packages.
+system-programs:
+	@for name in squid security_file_certgen socat ip openssl; do \
+		PATH="$$PATH:/usr/sbin:/usr/lib/squid" command -v $$name > /dev/null || { \
+		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl"; exit 1; }; done
 
 # Image networks against timm, with the published weights. PyTorch and torchvision take about 5 GB.
 test-timm: $(VENV)/timm/installed
@@ -109,6 +116,9 @@ bench-decide: $(VENV)/installed-test
 # ARGS="ring --members 32" for other cases.
 bench-links: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python benchmarks/links.py $(ARGS)
+
+bench-tunnel: system-programs $(VENV)/installed-test
+	@PYTHONPATH=tests $(BIN)/python benchmarks/tunnel_cost.py $(ARGS)
 
 # ARGS="--case four" for four members alone.
 bench-rounds: $(VENV)/installed-test $(CLIENTS)

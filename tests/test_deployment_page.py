@@ -192,7 +192,7 @@ def _require_no_open_port(machines: Machines) -> None:
 def test_the_commands_of_the_page_found_a_federation_that_outlives_its_founder(machines: Machines) -> None:
     relay, invitations, reports = "", dict[str, str](), list[str]()
     for names, block in _steps():
-        block = block.replace("relay.example:9100#0x…", relay)
+        block = block.replace("wss://relay.example:443#0x…", relay)
         if not names:
             _edit(machines.place / "north" / "federation.toml", block)
             continue
@@ -208,7 +208,7 @@ def test_the_commands_of_the_page_found_a_federation_that_outlives_its_founder(m
                 assert (machines.place / machine / "week.csv").exists()
             if "audit report" in block:
                 reports.append(out)
-        relay = relay or machines.journal("relay", r"relay\.example:9100#0x[0-9a-f]+")
+        relay = relay or machines.journal("relay", r"wss://relay\.example:443#0x[0-9a-f]+")
     alone, after = (int(re.search(r"VERIFIED: .*?(\d+) certified", out)[1]) for out in reports)
     assert 0 < alone < after
     assert "south" in reports[1].partition("Single points of failure")[2]

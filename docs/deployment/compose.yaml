@@ -8,7 +8,8 @@ services:
       args:
         LOCK: ${LOCK:-demo} # or extras, or torch
     command: ${COMMAND:?write into .env what this machine runs}
-    network_mode: host # the ports are those of docs/deployment.md, and the machine's firewall guards them
+    network_mode: host # a node that listens has one port, and the machine's firewall guards it
+    environment: [https_proxy, no_proxy] # from .env, if they are set there
     user: ${OWNER:-1000:1000} # who owns the folder below: id -u
     volumes:
       - ${STATE:-./state}:/var/lib/ledgerfed
