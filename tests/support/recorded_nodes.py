@@ -1,7 +1,7 @@
 """The command line with a recorder around its transport, which sees each message before TLS does.
 
 `python recorded_nodes.py ARGUMENTS` appends to the folder that RECORDS names, a file for each process. It
-also notes each dealing, so that a test knows the shares.
+also notes each dealing, so that a test knows the shares, and each study's message before it is encrypted.
 """
 
 from __future__ import annotations
@@ -29,7 +29,11 @@ def recording(directory: Path) -> str:
 
 
 def recorded(directory: Path, kind: str) -> Iterator[tuple[Any, ...]]:
-    """Yield each "message" (sender, kind, topic, data) or "dealing" (member, values, public, shares)."""
+    """Yield each record of a kind.
+
+    A "message" is (sender, kind, topic, data), a "dealing" (member, values, public, shares), a study's
+    "plain" message (context, content, sealed), and what a node has "heard" (receiver, data).
+    """
     for path in sorted((directory / "records").glob(f"{kind}-*")):
         with path.open("rb") as file, suppress(EOFError, pickle.UnpicklingError):  # a killed node's last one
             while True:
@@ -42,11 +46,13 @@ def _note(kind: str, *record: object) -> None:
 
 
 def _record() -> None:
-    """Wrap the two methods through which all gossip, requests and answers leave, and the dealer."""
+    """Wrap the methods through which all gossip, requests and answers pass, the dealer and the cipher."""
+    from ledgerfed.network import study_transport
     from ledgerfed.network.zenoh_transport import ZenohTransport
     from ledgerfed.node.secure import dealer
 
     seal, reply, deal = ZenohTransport._seal, ZenohTransport._reply, dealer.deal
+    encrypt, hear = study_transport.seal, ZenohTransport._hear
 
     def sealing(self, kind, topic, receiver, data):
         _note("message", self._index, kind.name.lower(), topic, bytes(data))
@@ -61,7 +67,17 @@ def _record() -> None:
         _note("dealing", member, tuple(values), made.public, made.shares)
         return made
 
+    def encrypting(readers, context, content):
+        sealed = encrypt(readers, context, content)
+        _note("plain", context, content, sealed)
+        return sealed
+
+    def hearing(self, heard):
+        _note("heard", self._index, b"" if heard.payload is None else heard.payload.to_bytes())
+        return hear(self, heard)
+
     ZenohTransport._seal, ZenohTransport._reply, dealer.deal = sealing, replying, dealing
+    study_transport.seal, ZenohTransport._hear = encrypting, hearing
 
 
 if __name__ == "__main__":
