@@ -11,7 +11,6 @@ import argparse
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from itertools import cycle
 from pathlib import Path
 
 import psutil
@@ -19,7 +18,6 @@ from rich.console import Console
 from support import consortium
 from support import generated_studies as studies
 
-TEN = {f"study-{number}": kind for number, kind in zip(range(10), cycle(studies.KINDS), strict=False)}
 AWAKE_SECONDS, REST_SECONDS, IDLE_SECONDS = 20.0, 90.0, 60.0
 """Idle nodes are measured while the chain makes four blocks a second, and once it has gone to rest."""
 
@@ -56,11 +54,11 @@ def first_rounds(sites: consortium.Sites) -> Iterator[str]:
 
 def ten_studies(sites: consortium.Sites) -> Iterator[str]:
     """Start ten studies together, and measure the nodes when all have ended or wait for new rows."""
-    studies.start_together(sites, TEN)
+    studies.start_together(sites, studies.TEN)
     began, before = time.monotonic(), _cpu_seconds(sites)
-    studies.await_ends(sites, TEN)
+    studies.await_ends(sites, studies.TEN)
     seconds, used = time.monotonic() - began, _cpu_seconds(sites)
-    rounds = sum(studies.condition(sites, sites.names[0], study).certified for study in TEN)
+    rounds = sum(studies.condition(sites, sites.names[0], study).certified for study in studies.TEN)
     aborts = sum(line["event"] == "abort" for node in sites.nodes.values() for line in node.said)
     yield f"ten together: {rounds} rounds certified and {aborts} aborted in {seconds:.0f} s"
     yield f"ten together, CPU: {', '.join(f'{name} {used[name] - before[name]:.0f} s' for name in used)}"

@@ -70,7 +70,7 @@ class LedgerGateway(LedgerReader):
     @classmethod
     def connect(
         cls,
-        url: str,
+        url: str | JsonRpc,
         contract: bytes,
         store: OutboxStore | None = None,
         *,
@@ -84,7 +84,7 @@ class LedgerGateway(LedgerReader):
                 nothing stands at the address.
             ConfigurationError: another contract stands at the address.
         """
-        rpc = JsonRpc(url)
+        rpc = JsonRpc(url) if isinstance(url, str) else url
         federation = Federation(connected_chain_id(rpc, chain_id), contract)
         return cls(rpc, federation, store, contract_version=require_round_ledger(rpc, federation), **options)
 

@@ -128,6 +128,11 @@ class LedgerReader:
         """Return the header of a block by number or hash; NotFoundError: the chain has none (any more)."""
         return read_header(self._rpc, block)
 
+    @property
+    def kept_blocks(self) -> int:
+        """That of its `JsonRpc`."""
+        return self._rpc.kept_blocks
+
     def head(self) -> BlockHeader:
         """Return the header of the newest block."""
         return self._sifted(patiently(partial(read_block, self._rpc, "latest"), "newest block"))

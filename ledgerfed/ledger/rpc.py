@@ -46,6 +46,9 @@ class JsonRpc:
         ConfigurationError: an endpoint is malformed.
     """
 
+    kept_blocks = 0
+    """So many of the newest blocks cost no call once another reader has asked for them."""
+
     def __init__(
         self,
         url: str,

@@ -64,12 +64,13 @@ class Failures:
         self._pause = min(2 * self._pause, LONGEST_RETRY) if is_repeated else FIRST_RETRY
         self._due = self._clock() + self._pause
         is_deliberate = isinstance(error, LedgerFedError)
-        reason = self._note.failure = without_secrets(str(error) if is_deliberate else repr(error))
+        reason = without_secrets(str(error) if is_deliberate else repr(error))
         if not is_repeated or reason != self._told:
             self._told = reason
             if not is_deliberate:
                 _log.warning("an error that ledgerfed does not expect", exc_info=error)
             self._tell("failed", f"this study fails here, and is tried again: {reason}", reason=reason)
+        self._note.failure = reason
         return reason
 
     def pause(self) -> float:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NoMemberError
 from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.network.node_transport import NodeTransport
@@ -176,11 +177,13 @@ def require_same_federation(home: Path, store: Store, file: FederationFile) -> N
         )
 
 
-def ledger_of(setup: NodeSetup, run: Run, control: Control, outbox: Outbox) -> LedgerGateway:
+def ledger_of(
+    setup: NodeSetup, run: Run, control: Control, outbox: Outbox, rpc: JsonRpc | None = None
+) -> LedgerGateway:
     """Return the contract of a federation file; all contracts of one key must share the `outbox`."""
     federation = setup.file.federation
     ledger = LedgerGateway.connect(
-        setup.rpc,
+        rpc or setup.rpc,
         federation.contract,
         outbox,
         chain_id=federation.chain_id,

@@ -74,7 +74,11 @@ def said(sites, name, event, study, after=0):
 def test_studies_of_three_tasks_run_at_once_and_name_themselves(nodes):
     assert nodes.hear("west", "started", "line")["detail"].startswith("line: node 2 of 3")
     lines = [line for node in nodes.nodes.values() for line in node.said]
-    assert {line.get("study") for line in lines if line["event"] == "certified"} == {"line", "riders", "deaths"}
+    assert {line.get("study") for line in lines if line["event"] == "certified"} == {
+        "line",
+        "riders",
+        "deaths",
+    }
     assert not [line for line in lines if line["event"] in ("trouble", "failed")]
 
 
@@ -87,7 +91,7 @@ def test_the_member_that_declined_holds_none_of_the_studys_messages(nodes):
 
 def test_a_failing_study_stops_no_other_and_other_files_restart_it_alone(nodes):
     table, place = nodes.root / "tables" / "riders" / "west.csv", folder(nodes, "west", "riders")
-    assert nodes.nodes["west"].end() == 0
+    assert nodes.nodes["west"].end() == 130
     moved = table.rename(table.with_name("moved.csv"))
     (folder(nodes, "west", "deaths") / "ledgerfed.sqlite").rename(kept := nodes.root / "kept.sqlite")
     (folder(nodes, "west", "deaths") / "ledgerfed.sqlite").write_text("no database" * 100)
@@ -109,9 +113,9 @@ def test_a_failing_study_stops_no_other_and_other_files_restart_it_alone(nodes):
 
 def test_only_a_quorum_changes_a_study(nodes):
     file = founded(folder(nodes, "north", "deaths"))
-    windows = replace(file.config.windows, commit=file.config.windows.commit + 8)
+    gates = replace(file.config.gates, max_payload_bytes=file.config.gates.max_payload_bytes + 1)
     amended = nodes.root / "amended.json"
-    write_federation_file(amended, replace(file, configuration=replace(file.config, windows=windows)))
+    write_federation_file(amended, replace(file, configuration=replace(file.config, gates=gates)))
     nodes.done("north", "config", "propose", amended, "--study", "deaths")
     nodes.hear("east", "motion", "deaths")
     assert founded(folder(nodes, "north", "deaths")).config == file.config
@@ -156,14 +160,16 @@ def test_the_chain_stays_awake_for_a_study_without_its_host(nodes):
         add_rows(nodes, "pair", ["south"], 130)
         add_rows(nodes, "riders", ALL[:2], 140)
         before = len(nodes.nodes["south"].said)
-        until(lambda: block_number(chain) > heads[-1] + 60, "more blocks than at rest", seconds=studies.SECONDS)
+        until(
+            lambda: block_number(chain) > heads[-1] + 60, "more blocks than at rest", seconds=studies.SECONDS
+        )
     finally:
         nodes.nodes["east"].process.send_signal(signal.SIGCONT)
     assert not said(nodes, "south", "commit", "riders", before), "it is paused"
 
 
 def test_a_member_removed_from_the_consortium_is_removed_from_its_studies(nodes):
-    nodes.done("north", "remove", "west")
+    nodes.done("north", "remove", "west", "-o", nodes.root / "next.json")
     await_members(nodes, "deaths", ALL[:3])
     until(lambda: "west" not in founded(nodes.home("south")).places, seconds=studies.SECONDS)
     assert studies.condition(nodes, "south", "line").state == "finished"

@@ -19,6 +19,7 @@ KEYS = [StudyKey(signer, CONSORTIUM) for signer in SIGNERS]
 READERS = dict(read_pass(CONSORTIUM, key.vouched) for key in KEYS[:2])
 
 
+@pytest.mark.threat("E1")
 def test_the_readers_open_a_message_and_nobody_else() -> None:
     sealed = seal(READERS, b"context", b"a leaf")
     assert [key.open(b"context", sealed) for key in KEYS[:2]] == [b"a leaf"] * 2
@@ -29,6 +30,7 @@ def test_the_readers_open_a_message_and_nobody_else() -> None:
             KEYS[2].open(b"context", readdressed)
 
 
+@pytest.mark.threat("E3")
 def test_a_message_opens_neither_in_another_context_nor_changed_nor_cut() -> None:
     sealed = seal(READERS, b"context", b"a leaf")
     changed = [sealed[:at] + bytes([sealed[at] ^ 1]) + sealed[at + 1 :] for at in range(len(sealed))]

@@ -77,6 +77,7 @@ def test_members_talk_under_the_indices_of_their_study(consortium) -> None:
         first.request(2, "unknown", b"", 0)
 
 
+@pytest.mark.threat("E1")
 def test_the_member_that_routes_a_study_sees_neither_contents_nor_topics(consortium) -> None:
     first, second, _ = consortium.study(1, 2, 3)
     second.subscribe("secret topic", 1)
@@ -92,6 +93,7 @@ def test_the_member_that_routes_a_study_sees_neither_contents_nor_topics(consort
     assert b"secret" not in consortium.recorded
 
 
+@pytest.mark.threat("E2")
 def test_a_stranger_that_poses_as_a_member_is_not_heard_and_gets_no_answer(consortium) -> None:
     first, second = consortium.study(1, 2)
     stranger = consortium.seat(first._federation, [1, 2, 0], 0)
@@ -105,6 +107,7 @@ def test_a_stranger_that_poses_as_a_member_is_not_heard_and_gets_no_answer(conso
     assert first.receive("leaves", 0) == stranger.receive("leaves", 2) == []
 
 
+@pytest.mark.threat("E3")
 def test_a_ciphertext_counts_neither_for_another_sender_nor_in_another_study(consortium) -> None:
     (first, second, third), (_, elsewhere) = consortium.study(1, 2, 3), consortium.study(1, 2)
     sealed = first._seal(b"message", [KEYS[2].address], b"leaves".ljust(64, b"\0") + b"a leaf")
@@ -116,6 +119,7 @@ def test_a_ciphertext_counts_neither_for_another_sender_nor_in_another_study(con
 
 
 @pytest.mark.parametrize("where", ["study", "consortium"])
+@pytest.mark.threat("E4")
 def test_a_removed_member_reads_nothing_that_is_sent_afterwards(consortium, where) -> None:
     first, second, leaver = consortium.study(1, 2, 0)
     first.publish("leaves", 0, b"before")
@@ -148,6 +152,7 @@ def test_the_largest_message_fits(consortium) -> None:
         first.publish("leaves", 0, large + b"0")
 
 
+@pytest.mark.threat("E5")
 def test_a_study_whose_answers_hang_takes_no_place_of_another(consortium) -> None:
     (asker, hanging), (other, _) = consortium.study(1, 2), consortium.study(1, 2)
     begun, release = [], threading.Event()
@@ -166,6 +171,7 @@ def test_a_study_whose_answers_hang_takes_no_place_of_another(consortium) -> Non
     assert [one.result() for one in waiting] == [b"late"] * MAX_AT_ONCE
 
 
+@pytest.mark.threat("E5")
 def test_a_study_that_floods_displaces_no_message_of_another(consortium) -> None:
     (flooder, _), (quiet, listener) = consortium.study(1, 0), consortium.study(1, 0)
     quiet.publish("leaves", 0, b"before")

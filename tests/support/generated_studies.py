@@ -20,6 +20,7 @@ formula = "y ~ x"
 family = "gaussian"
 """
 KINDS = ("statistics", "forecast", "risk")
+TEN = {f"study-{number}": KINDS[number % len(KINDS)] for number in range(10)}
 
 
 def write_table(sites, study, kind, name):

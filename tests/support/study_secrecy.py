@@ -26,7 +26,9 @@ def assert_unread(directory, study, outsider, member):
     """
     record = StudyBook(outsider).named(study)
     sealings = [one for one in recorded(directory, "plain") if record.federation.words() in one[0]]
-    plain = {content[MAX_TOPIC_BYTES * (not context.endswith(b"answer")) :] for context, content, _ in sealings}
+    plain = {
+        content[MAX_TOPIC_BYTES * (not context.endswith(b"answer")) :] for context, content, _ in sealings
+    }
     plain = {data for data in plain if len(data) >= SHORTEST}
     assert any(b'"leaves"' in data for data in plain), "no round of the study was recorded"
 

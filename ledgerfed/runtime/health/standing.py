@@ -161,6 +161,7 @@ class NodeSight:
     `away` are the members that it does not hear; `obstacle` says why it cannot follow the epoch's rules.
     `note` is the whole document. So many rounds are `certified`, and the task `is_finished` if further ones
     would add nothing. `failure` says why a study does not run here; from one it `is_out` after its removal.
+    `objection` says why the terms in force, or the site's limits, keep the member from sending.
     """
 
     age: int
@@ -175,6 +176,7 @@ class NodeSight:
     is_finished: bool = False
     failure: str = ""
     is_out: bool = False
+    objection: str = ""
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -194,6 +196,7 @@ def read_sight(home: Path) -> NodeSight | None:
             is_finished=bool(note.get("is_finished")),
             failure=str(note.get("failure", "")),
             is_out=bool(note.get("is_out")),
+            objection=str(note.get("objection", "")),
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

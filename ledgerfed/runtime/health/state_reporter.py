@@ -18,7 +18,7 @@ from ledgerfed.errors import ChainUnreachableError, LedgerFedError, NotFoundErro
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import LONGEST_PAUSE, MANY
 from ledgerfed.node import NodeAgent
-from ledgerfed.node.reporting import HELD_BACK, OLD_ROWS
+from ledgerfed.node.reporting import HELD_BACK, OLD_ROWS, TERMS
 from ledgerfed.node.service import missing_rounds
 from ledgerfed.node.stand_in import StandIn
 from ledgerfed.protocol.transcript import Phase
@@ -66,7 +66,7 @@ class StateReporter:
         self._has_ended = False
         self._turnout: Turnout | None = None
         self._wanted_since = before.turnout.since if before and before.turnout else None
-        self._unread = self._held_back = ""
+        self._unread = self._held_back = self._objection = ""
         self._under_way: Mapping[str, Any] = {}
         self._obstacle = ""
         self._block = -1
@@ -108,6 +108,7 @@ class StateReporter:
             self._obstacle = agent.node.chain.obstacle
             self._under_way = agent.under_way()
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
+            self._objection = agent.node.reporter.hindrances.get(TERMS, (0, ""))[1]
             self._held_back = agent.node.reporter.hindrances.get(HELD_BACK, (0, ""))[1]
 
         self._watch.url = running.setup.rpc
@@ -154,6 +155,7 @@ class StateReporter:
                 "certified": self._certified,
                 "is_finished": self._is_finished,
                 "failure": self.failure,
+                "objection": self._objection,
                 "is_out": self.is_out,
                 "unread": self._unread,
                 "held_back": self._held_back,

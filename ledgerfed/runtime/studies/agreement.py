@@ -3,7 +3,7 @@
 Rules:
 - the proposer's node deploys a study once its charter is due;
 - a node declines what is against its site's policy, and starts no such study of its own;
-- a node takes a study up only if its member has approved it here, and has not left;
+- a node takes a study up only if its member has approved it here;
 - a study that is closed gets its final bundle;
 - what fails for one study is told, tried again after a pause, and holds up no other.
 """
@@ -129,13 +129,13 @@ class _Agreement:
             if record.stage is Stage.PROPOSED:  # its member may have withdrawn it meanwhile
                 self._book.add_start(record, start)
                 record = self._book.record_in(folder)
-        if not record.runs_at(self._me) or (folder / FOUNDED).exists():
+        if not self._has_part(record) or (folder / FOUNDED).exists():
             return
         if (folder / JOINED).exists():
             with suppress(BlockingIOError), study_held(folder, wait=False):
-                if self._book.record_in(folder).runs_at(self._me):  # it may have been erased since the look
+                if self._has_part(self._book.record_in(folder)):  # it may have been erased since the look
                     take_up(self._running, record)
-        else:
+        elif record.runs_at(self._me):
             said = (
                 f"you have approved {record.name!r}, but {folder / JOINED}, which names your files, is lost"
             )
@@ -150,6 +150,10 @@ class _Agreement:
         said = f"this directory was restored, and asks the members of {record.name!r} whether it has started"
         self._control.tell.once("waiting", f"{said}; their nodes must run", study=record.name)
         return False
+
+    def _has_part(self, record: StudyRecord) -> bool:
+        """Return whether this node has a part in a study; a leaver's is to sign its own removal."""
+        return record.stage is Stage.STARTED and self._me in record.founders and not record.is_erased
 
     def _tell_news(self, record: StudyRecord) -> None:
         before, name = self._told.get(record.name), record.name

@@ -121,8 +121,10 @@ def _noted(sight: NodeSight | None) -> tuple[StudyState, str]:
     roster = sight.standing.roster
     if roster is not None and roster.halted_by:
         return StudyState.PAUSED, "a member whose rows are in its sums has left, so its plan halts for good"
-    is_finished = sight.is_finished or (roster is not None and roster.is_complete)
-    return (StudyState.FINISHED if is_finished else StudyState.RUNNING), ""
+    is_complete = roster is not None and roster.is_complete
+    if sight.objection and not is_complete:
+        return StudyState.PAUSED, sight.objection
+    return (StudyState.FINISHED if is_complete or sight.is_finished else StudyState.RUNNING), ""
 
 
 def _own_address(consortium: FederationFile, node: NodeSight | None) -> bytes:

@@ -19,6 +19,7 @@ from math import inf
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.network.study_keys import StudyKeys
@@ -51,11 +52,19 @@ class StudyRunner:
     @contextmanager
     def running(self, consortium: Connected, links: ZenohTransport) -> Iterator[None]:
         """Run the studies while the consortium's node is connected by these links."""
+        fatal: list[Exception] = []
+
+        def end(error: Exception) -> None:
+            fatal.append(error)
+            consortium.control.stop.set()
+
         shared = Shared(
             consortium=consortium,
             note=self._note,
             keys=StudyKeys(links, consortium.setup.signer),
+            rpc=SharedRpc(consortium.setup.rpc),
             turns=Turns(),
+            end=end,
             members=lambda: self._members(links),
             keep_blocks=self._chain.keep_blocks,
         )
@@ -68,6 +77,8 @@ class StudyRunner:
             over.set()
             tending.join()
             self._stop_all(consortium.control.stop)
+            if fatal:
+                raise fatal[0]
 
     def _tend(self, shared: Shared, over: threading.Event) -> None:
         while True:

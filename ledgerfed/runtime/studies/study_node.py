@@ -30,6 +30,7 @@ from ledgerfed.errors import (
     StoreError,
 )
 from ledgerfed.ledger.rpc import pausing_by
+from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership import ballot_box
 from ledgerfed.membership.ballot_box import BallotBox
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
@@ -45,7 +46,7 @@ from ledgerfed.runtime.control import Stopped
 from ledgerfed.runtime.health.state_reporter import StateReporter
 from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.node_setup import NodeSetup, Run
-from ledgerfed.runtime.own_task import Failures, OwnTask
+from ledgerfed.runtime.own_task import FIRST_RETRY, Failures, OwnTask
 from ledgerfed.runtime.rounds import Connected, Rounds, ledger_of, require_same_federation
 from ledgerfed.runtime.running import DutyStep, Running
 from ledgerfed.runtime.storage.directory import JOINED, remembered
@@ -67,7 +68,9 @@ class Shared:
     consortium: Connected
     note: StateReporter
     keys: StudyKeys
+    rpc: SharedRpc
     turns: Turns
+    end: Callable[[Exception], None]
     members: Callable[[], frozenset[bytes]]
     keep_blocks: Callable[[int], None]
 
@@ -110,10 +113,15 @@ class StudyNode:
             self._wake()
 
     def _run(self) -> None:
+        try:
+            self._try_until_over()
+        except Exception as error:  # noqa: BLE001 - not even a failure can be told, as when output is closed
+            self._shared.end(error)
+
+    def _try_until_over(self) -> None:
         shared, control = self._shared, self._control
         with suppress(Stopped), pausing_by(control.pause), ExitStack() as stack:
-            stack.enter_context(study_held(self._folder))
-            if not self._is_still_due():
+            if not self._holds_folder(stack):
                 return
             note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
             self._note = stack.enter_context(note)
@@ -123,11 +131,16 @@ class StudyNode:
                 control.pause(failures.pause())
                 self._is_waiting = False
 
-    def _is_still_due(self) -> bool:
-        """Return whether the study was neither closed nor erased while this thread waited for its lock."""
-        with suppress(StoreError):  # the exchange of documents reports a damaged one
+    def _holds_folder(self, stack: ExitStack) -> bool:
+        """Take the folder's lock; return whether the study was neither closed nor erased meanwhile."""
+        try:
+            stack.enter_context(study_held(self._folder))
             return is_due(self._record(), self._me)
-        return False
+        except (OSError, LedgerFedError) as error:
+            said = f"this study fails here, and is tried again: {error}"
+            self._control.tell.once("failed", said, reason=str(error))
+            self._control.pause(FIRST_RETRY)
+            return False
 
     def _has_taken_part(self, note: StateReporter, failures: Failures) -> bool:
         """Take part; return False after a failure."""
@@ -181,7 +194,7 @@ class StudyNode:
             )
         setup = replace(consortium.setup, path=folder / FOUNDED, file=file, site=None, task=None)
         run = Run(rounds=None, poll=consortium.run.poll)
-        ledger = ledger_of(setup, run, self._control, consortium.store.outbox)
+        ledger = ledger_of(setup, run, self._control, consortium.store.outbox, self._shared.rpc)
         if self._me not in ledger.members():
             raise NoMemberError(f"this member is out of {record.name!r}")
         store = stack.enter_context(open_store(folder))
