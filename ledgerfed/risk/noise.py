@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Sequence
+from functools import lru_cache
 from math import isqrt
 from numbers import Real
 from typing import Any, Final
@@ -40,9 +41,15 @@ def noise_terms(epsilon: float, delta: float | None = None) -> Noise:
         ConfigurationError: OpenDP is not installed.
     """
     texts = _checked("epsilon", epsilon), _checked("delta", DELTA if delta is None else delta)
-    wanted, chance = map(float, texts)
+    _opendp()
+    return Noise(*texts, _least_scale(*map(float, texts)))
+
+
+@lru_cache(maxsize=64)
+def _least_scale(epsilon: float, delta: float) -> int:
+    """Return the least standard deviation that gives both; each look at a proposal asks for it again."""
     scales = range(LEAST_SCALE, MOST_SCALE + 1, 1 << 6)
-    return Noise(*texts, scales[bisect_left(scales, True, key=lambda s: epsilon_of(s, chance) <= wanted)])
+    return scales[bisect_left(scales, True, key=lambda s: epsilon_of(s, delta) <= epsilon)]
 
 
 def require_guarantee(noise: Noise) -> None:

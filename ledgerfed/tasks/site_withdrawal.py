@@ -35,8 +35,7 @@ from ledgerfed.tasks.withdrawal import WAIT_SECONDS, State, Withdrawal, remedy_o
 
 _QUIET: Final = CallbackReporter(lambda _: None)
 _LATER: Final = (
-    "later risk models leave it out, and a study of another task is refused while its table has the id; "
-    "write a new backup, since one from before does not have the withdrawal"
+    "later risk models leave it out; a study of another task is refused while its table has the id"
 )
 
 
@@ -91,6 +90,8 @@ class SiteWithdrawal:
                 yield from (f"    remains: {line}" for line in one.withdrawal.remains)
                 yield from (f"    {line}" for line in one.withdrawal.notes)
         yield f"  {_LATER}"
+        if not any(one.withdrawal for one in self.studies):  # its notes would say so
+            yield "  write a new backup: one from before the withdrawal does not have it"
 
 
 def has_studies(directory: Path) -> bool:
@@ -198,7 +199,7 @@ class _Study:
         elif made is not None and (not is_over or made.state in (State.OUT, State.NEVER_IN)):
             reach, why = Reach.REACHED, f"{made.state}: {made.summary}"
         elif self._honours() and not is_over:
-            reach, why = Reach.REACHED, "it has sent nothing yet, and will leave the patient out"
+            reach, why = Reach.REACHED, "it has no round here yet, and leaves the patient out"
         else:
             reach, why = Reach.NOT_REACHED, _remedy(study)
             made = made and replace(

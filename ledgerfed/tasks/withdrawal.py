@@ -13,7 +13,6 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
-from ledgerfed.store.study_folders import consortium_home, study_folders
 from ledgerfed.tasks.products import product_in
 
 WAIT_SECONDS: Final = 300.0
@@ -87,6 +86,8 @@ def units_of(ids: Sequence[str | int]) -> list[str]:
 
 def with_other_studies(directory: Path, withdrawal: Withdrawal) -> Withdrawal:
     """Return a withdrawal from one study, with a note on the site's others that have the id, or may."""
+    from ledgerfed.store.study_folders import consortium_home, study_folders
+
     if withdrawal.id is None or not study_folders(consortium_home(directory)):
         return withdrawal
     from ledgerfed.runtime.studies.overlap import recorded_ids, site_studies

@@ -17,6 +17,7 @@ from ledgerfed.display.remedies import in_study
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
+from ledgerfed.membership.studies.policy import read_policy
 from ledgerfed.network import peers_note
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.replay.words import Names, namer
@@ -43,6 +44,7 @@ TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abor
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
 STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
 LINK_FAILS: Final = "link-fails"
+POLICY_DAMAGED: Final = "policy-damaged"
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
 FULL_BYTES: Final = 1 << 18
@@ -55,6 +57,7 @@ TITLES: Final = {
     QUORUM_MISSING: "Too few members are heard to certify a round.",
     RULES_MISSING: "This member's node cannot follow the rules in force.",
     TERMS_CHANGED: "New terms disclose more than this member has accepted.",
+    POLICY_DAMAGED: "This site's policy cannot be read.",
     TOO_FEW_UPDATES: "Too few members send an update for a round to be certified.",
     ROUNDS_ABORT: "Rounds were given up since the last certified one.",
     MEMBERS_SIT_OUT: "Members send no update.",
@@ -117,6 +120,7 @@ def concerns_in(
         found = _of_study(home, chain, standing, at_home=at_home)
     else:
         found = (*_of_contract(home, chain, standing, at_home=at_home), *_of_studies(home, at_home=at_home))
+        found += tuple(_for_reader(one, at_home) for one in _of_policy(home))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
@@ -165,6 +169,14 @@ def _of_studies(home: Path, *, at_home: bool) -> Iterator[Concern]:
     for study in (one for one in studies if not one.is_root):
         if (concern := _worst_of(study)) is not None:
             yield _for_reader(concern, at_home)
+
+
+def _of_policy(home: Path) -> Iterator[Concern]:
+    try:
+        read_policy(home)
+    except LedgerFedError as error:
+        what = f"{TITLES[POLICY_DAMAGED]} No study is approved or declined, and none gets data."
+        yield Concern(POLICY_DAMAGED, what, f"{error}.", stops=True)
 
 
 def _worst_of(study: StudySummary) -> Concern | None:

@@ -20,6 +20,7 @@ _FILES: Final = {
     "federation": f"founded.json federation.json names.json followed.json history.cache {BASIS}",
     "member": "joined.json member.json member.lock statement.json terms.json terms.lock",
     "withdrawals": "withdrawals.json withdrawals.lock",
+    "site": "policy.toml policy.lock patients.lock",
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
     "votes": "votes.json votes.lock motions.json handovers.json",
     "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",
@@ -36,6 +37,7 @@ _FOLDERS: Final = (
     "owner",
     "nodes",
     "proposals",
+    "patients",
     "studies",
     ENCODINGS,
 )

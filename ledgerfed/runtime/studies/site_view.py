@@ -12,11 +12,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
 from ledgerfed.errors import ConfigurationError, ConflictError, LedgerFedError
 from ledgerfed.membership.data_use import KnownBy, Patients
-from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.outline import Outline
@@ -36,11 +37,28 @@ from ledgerfed.store.lock import locked
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tables.source import Source
 
-if TYPE_CHECKING:
-    from ledgerfed.runtime.studies.answering import Contribution
-
 LOCK: Final = "policy.lock"
 _NOT_GIVEN: Final = Patients(known_by=KnownBy.NOTHING, how="name your table with --data, and any plug-in")
+
+
+class Brought(Protocol):
+    """The files of a site's `Contribution`."""
+
+    @property
+    def source(self) -> Source:
+        """Its table."""
+
+    @property
+    def modalities(self) -> Places:
+        """Its further files."""
+
+    @property
+    def client(self) -> OwnClient:
+        """Its own code and options."""
+
+    @property
+    def task(self) -> str | None:
+        """The plug-in that the member names."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,7 +82,7 @@ class SiteView:
         return {"overlap": self.overlap.document(), "objections": [*self.objections], "least": self.least}
 
 
-def site_view(home: Path, name: str, brought: Contribution | None, tell: Reporter) -> SiteView:
+def site_view(home: Path, name: str, brought: Brought | None, tell: Reporter) -> SiteView:
     """Return how a study stands to the site's other studies and to its policy; nothing is signed.
 
     The patients are those that are `brought`; by default those of the files that the member has approved.
@@ -164,7 +182,7 @@ def _view(
 
 
 def _brought(
-    record: StudyRecord, brought: Contribution | None, tell: Reporter
+    record: StudyRecord, brought: Brought | None, tell: Reporter
 ) -> tuple[Outline, Patients, Source]:
     """Return a study's outline, and the patients and the table that the site brings, as far as known."""
     proposal, nowhere = record.proposal, Source("")
