@@ -23,10 +23,12 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import (
+    ChainAwayError,
     ChainUnreachableError,
     ConfigurationError,
     LedgerFedError,
     NoMemberError,
+    NotFoundError,
     StoreError,
 )
 from ledgerfed.ledger.rpc import pausing_by
@@ -147,6 +149,9 @@ class StudyNode:
         try:
             if self._record().stage is Stage.STARTED:
                 self._take_part(note, failures)
+        except ChainAwayError:  # the consortium's node tells and notes that
+            self._control.pause(FIRST_RETRY)
+            return False
         except NoMemberError:
             if not note.is_out:
                 self._control.tell("study left", "this member is out of the study; its results stay")
@@ -160,7 +165,8 @@ class StudyNode:
 
     def _take_part(self, note: StateReporter, failures: Failures) -> None:
         def on_failure(error: LedgerFedError) -> None:
-            if not isinstance(error, ChainUnreachableError):  # the consortium's node notes that
+            is_the_chains = isinstance(error, ChainUnreachableError | NotFoundError)
+            if not is_the_chains:
                 note.failure = str(error)
             if self._record().stage is Stage.CLOSED:
                 raise Stopped
