@@ -56,7 +56,7 @@ def founders_peers(home: Path) -> tuple[str, ...]:
     """Return the addresses that a founder has named with commands; ConfigurationError: they are damaged."""
     path = home / FOUNDERS_PEERS
     try:
-        return tuple(map(contact, path.read_text("utf-8").split()))
+        return tuple(map(contact, path.read_text("utf-8-sig").split()))
     except FileNotFoundError:
         return ()
     except (OSError, ValueError, InvalidValueError) as error:

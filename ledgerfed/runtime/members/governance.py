@@ -43,7 +43,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.released import keep_released
 from ledgerfed.replay.epochs import require_applicable
 from ledgerfed.runtime.chain.access import chain_host
-from ledgerfed.runtime.members.leaving import effect_on_plan
+from ledgerfed.runtime.members.leaving import effect_on_plan, studies_of
 from ledgerfed.runtime.members.owner import owned, require_next_epoch
 from ledgerfed.runtime.storage.directory import founded, require_founded, require_home
 from ledgerfed.runtime.storage.inputs import file_stamp
@@ -130,21 +130,24 @@ def remove_member(
                 f"{name} is the owner, and would stay it; it first hands that on with `ledgerfed owner "
                 "replace NAME`, and the next owner removes it"
             )
-        of_plan = effect_on_plan(directory, file, motion.index, may_halt=halt)
+        effects = effect_on_plan(directory, file, motion.index, may_halt=halt)
+        if studies := ", ".join(studies_of(directory, name)):
+            paused = "one that cannot go on without it pauses, and `ledgerfed study list` says why"
+            effects = (*effects, f"{name} is then removed from its studies too ({studies}); {paused}")
         if leaving == owner:
             note = f"{name} is the owner; afterwards nobody is, and a quorum of the committee decides alone"
-            return _vote(voter, motion, file, note, *of_plan)
+            return _vote(voter, motion, file, note, *effects)
         if voter.signer.address != owner or needs_quorum(file, after):
-            return _vote(voter, motion, file, *of_plan)
+            return _vote(voter, motion, file, *effects)
         if output is not None:
             write_federation_file(output, after)
         if ledger.successor() == leaving:
             ledger.propose_owner(voter.signer, NOBODY)
         is_announced = ledger.state().notice is not Notice.NONE
         if is_announced and ledger.proposal() != change_to(file.addresses, after).hash():
-            return _vote(voter, motion, file, *of_plan)
+            return _vote(voter, motion, file, *effects)
         moved = _announce(voter, motion, after)
-        return replace(moved, notes=(*of_plan, *moved.notes))
+        return replace(moved, notes=(*effects, *moved.notes))
 
 
 def propose_file(directory: Path, following: Path, rpc: str | None = None) -> ChangeOutcome:
