@@ -209,7 +209,5 @@ def _described(asked: Asked, settings: Settings, least: int, notes: tuple[str, .
         settings=words,
         notes=(*notes, *(f"with {least} members, {line}" for line in caveats), mode, public),
         predecessor=predecessor,
-        differences=()
-        if predecessor is None
-        else differences_from(book, predecessor, words, settings.task_name()),
+        differences=() if predecessor is None else differences_from(book, predecessor, words),
     )

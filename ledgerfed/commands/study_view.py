@@ -9,11 +9,11 @@ from typing import Any
 
 from ledgerfed.display.text import visible
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.membership.settings_words import differences
+from ledgerfed.membership.settings_words import differences, in_words
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.studies.answering import Contribution
-from ledgerfed.runtime.studies.disclosing import StudyDisclosure, disclosure_of
+from ledgerfed.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
 from ledgerfed.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
 from ledgerfed.runtime.studies.site_view import SiteView, site_view
 from ledgerfed.runtime.studies.wording import proposed_in_words, root_settings, settings_in_words
@@ -80,25 +80,31 @@ def study_view(
     """
     summary, book = summary_named(directory, name), StudyBook(directory)
     if summary.is_root:
-        return StudyView(summary=summary, settings=_words_of(book, summary, task))
-    record, settings = book.named(name), _words_of(book, summary, task)
+        return StudyView(summary=summary, settings=_words_of(book, summary, loads=True))
+    record, predecessor = book.named(name), summary.predecessor
+    loads = may_load(record, task)
+    settings = proposed_in_words(record, loads=loads)
+    changes = () if predecessor is None else differences_from(book, predecessor, settings, loads=loads)
     return StudyView(
         summary=summary,
         settings=settings,
-        differences=()
-        if summary.predecessor is None
-        else differences_from(book, summary.predecessor, settings, task),
+        differences=changes,
         disclosure=disclosure_of(record, task),
         site=site_view(book.home, name, brought, tell),
     )
 
 
 def differences_from(
-    book: StudyBook, predecessor: str, settings: Mapping[str, str], task: str | None
+    book: StudyBook, predecessor: str, settings: Mapping[str, str], *, loads: bool = True
 ) -> tuple[str, ...]:
-    """Return how settings in words differ from those of an earlier study, or why that is not known."""
+    """Return how settings in words differ from those of an earlier study, or why that is not known.
+
+    Unless it `loads` their task, both are compared as they are written. It loads no other plug-in.
+    """
     try:
-        earlier = _words_of(book, summary_named(book.home, predecessor), task)
+        study = summary_named(book.home, predecessor)
+        is_known = study.is_root or may_load(book.named(predecessor), settings.get("task"))
+        earlier = _words_of(book, study, loads=loads and is_known)
     except LedgerFedError as error:
         earlier = {"unreadable": str(error)}
     if "unreadable" in earlier:
@@ -121,11 +127,12 @@ def section(title: str, lines: Iterable[str]) -> list[str]:
     return [f"{title}:", *indented] if indented else []
 
 
-def _words_of(book: StudyBook, study: StudySummary, task: str | None) -> dict[str, str]:
+def _words_of(book: StudyBook, study: StudySummary, *, loads: bool) -> dict[str, str]:
     if not study.is_root:
-        return proposed_in_words(book.named(study.name), task)
+        return proposed_in_words(book.named(study.name), loads=loads)
     try:
-        return settings_in_words(root_settings(book.home))
+        settings = root_settings(book.home)
+        return settings_in_words(settings) if loads else in_words(settings.document())
     except LedgerFedError as error:
         return {"unreadable": str(error)}
 

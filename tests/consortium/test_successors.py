@@ -151,3 +151,8 @@ def test_a_plug_in_is_succeeded_only_by_a_member_that_names_it(sites, pair):
         south.draft("second", "rows.csv", predecessor="first")
     made = south.draft("second", "rows.csv", predecessor="first", task="means", gossip_steps=2)
     assert made.differences == ("adds gossip_steps: 2",)
+    south.propose("second", "rows.csv", predecessor="first", task="means", gossip_steps=2, purpose="Gossip")
+    sites.share()
+    unloaded = north.studies["second"].show()  # north has named the plug-in only for the first
+    assert not unloaded.disclosure.is_complete
+    assert [line.split()[1] for line in unloaded.differences] == ["name", "plan"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
+from dataclasses import MISSING, asdict, fields
 from pathlib import Path
 
 from ledgerfed.errors import LedgerFedError, NotFoundError
@@ -14,7 +14,6 @@ from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.studies.disclosing import may_load
 from ledgerfed.runtime.task import task_named
 
 
@@ -23,13 +22,15 @@ def settings_in_words(settings: Settings) -> dict[str, str]:
     privacy = {} if settings.privacy is None else asdict(settings.privacy)
     own = task_named(settings.task_name()).settings_in_words(settings)
     first = {"task": settings.task_name(), "privacy": mode_of(settings.privacy)}
-    return first | in_words(privacy) | own | first
+    usual = {one.name: one.default for one in fields(Settings) if one.default not in (MISSING, None)}
+    unusual = {key: getattr(settings, key) for key in usual if getattr(settings, key) != usual[key]}
+    return first | in_words(privacy) | own | in_words(unusual) | first
 
 
-def proposed_in_words(record: StudyRecord, named: str | None = None) -> dict[str, str]:
-    """Return a proposal's settings by subject; as they are written, unless their task can be loaded."""
+def proposed_in_words(record: StudyRecord, *, loads: bool) -> dict[str, str]:
+    """Return a proposal's settings by subject; as they are written, unless it `loads` their task."""
     try:
-        if may_load(record, named):
+        if loads:
             return settings_in_words(settings_of(record.proposal))
         document = json.loads(record.proposal.settings)
     except (LedgerFedError, ValueError, RecursionError) as error:

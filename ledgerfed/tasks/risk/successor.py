@@ -113,6 +113,7 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
         "ridge": basis.ridge,
         "intercept": "one for each member" if basis.site_intercepts else "shared",
         "shape": "linear, and the size of deviations" if _bends(basis) else "linear",
+        "cut": f"at {basis.limit} scales from the centre" if basis.limit else "nowhere",
         "ranges" if basis.has_ranges else "units": "; ".join(units),
     }
 
