@@ -24,13 +24,13 @@ def withdraw(
         typer.Argument(metavar="[ID]...", help="Patients or machines; default: list the withdrawals."),
     ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
-    study: Annotated[
-        str | None, typer.Option(metavar="NAME", help="Only this study of a consortium; default: all.")
-    ] = None,
     wait: Annotated[
         float, typer.Option(min=0, help="Seconds to wait for the first model without them, if the node runs.")
     ] = WAIT_SECONDS,
     as_json: options.AsJson = False,
+    study: Annotated[
+        str | None, typer.Option(metavar="NAME", help="Only this study of a consortium; default: all.")
+    ] = None,
 ) -> None:
     """Withdraw a patient or machine for good.
 

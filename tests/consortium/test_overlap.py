@@ -89,6 +89,8 @@ def test_two_sums_over_nearly_the_same_patients_are_warned_of(sites, table):
     said = "\n".join(view(sites, "new", patients(sites.root / "b.csv", range(121))).lines())
     assert "it has 120 of these; 1 is in only one of the two" in said
     assert "nearly the same patients show the difference" in said
+    table.unlink()
+    assert "the approved files cannot be read" in view(sites, "first", None).overlap.patients.how
 
 
 @pytest.mark.threat("Y2")

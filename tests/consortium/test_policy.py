@@ -3,6 +3,7 @@
 import json
 import os
 import re
+from dataclasses import replace
 from decimal import Decimal
 
 import pytest
@@ -168,6 +169,8 @@ def test_a_study_that_runs_gets_no_data_while_it_breaks_the_policy(sites, table)
     set_policy(sites, "min_partners = 2\nmin_cohort = 5\nmin_patients = 120")
     assert objection() is None
     assert "it has 1 other site" in objection(members=(*record.founders[:2], VACANT))
+    opened = replace(require_founded(record.folder).config, privacy=None)
+    assert "least cohort is 1" in objection(config=opened)
     for text, said in (("min_cohort = 6", "least cohort is 5"), ("min_patients = 121", "too few patients")):
         set_policy(sites, text)
         assert said in objection()

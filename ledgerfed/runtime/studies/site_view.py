@@ -189,17 +189,19 @@ def _brought(
     startup = remembered(record.folder)
     if (brought is None and startup is None) or not may_load(record, brought.task if brought else None):
         return Outline.proposed(proposal), _NOT_GIVEN, nowhere
-    config = planned_configuration(proposal)
     if brought is not None:
+        config = planned_configuration(proposal)
         source = settings_of(proposal).source_of(brought.source.resolved())
         places = resolved_places(brought.modalities)
         site = Site(home=record.folder, source=source, tell=tell, modalities=places, client=brought.client)
         return Outline.of(config), task_for(config).patients(site, config), source
     assert startup is not None
     try:
+        config = planned_configuration(proposal)
         patients = task_for(config).patients(startup.site(record.folder, tell), config)
-    except LedgerFedError as error:  # a study is shown also when its table is gone
+    except LedgerFedError as error:  # a study is shown also when its table or its plug-in is gone
         patients = Patients(known_by=KnownBy.NOTHING, how=f"the approved files cannot be read: {error}")
+        return Outline.proposed(proposal), patients, startup.source
     return Outline.of(config), patients, startup.source
 
 
