@@ -9,7 +9,7 @@ from typing import Final
 
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.files import write_whole
-from ledgerfed.ledger.deployment import KEPT, deploy_self_owned
+from ledgerfed.ledger.deployment import KEPT, deploy_self_owned, require_self_owned
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, peers_of, write_federation_file
@@ -81,8 +81,15 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     ledger = LedgerGateway.connect(running.setup.rpc, study.contract, chain_id=study.chain_id)
     if not ledger.contract.quorum_governs:
         raise VerificationError(f"{record.name!r} has an old contract, which no quorum governs; leave it")
-    transcript = require_as_chartered(
-        ledger.read_events(start.block, start.block), study, config, charter.members
+    events, members = ledger.read_events(start.block, start.block), charter.members
+    transcript = require_as_chartered(events, study, config, members)
+    require_self_owned(
+        running.setup.rpc,
+        events[0].at,
+        config,
+        members,
+        reputations=first_reputations(config, len(members)),
+        contract=study.contract,
     )
     known = peers_of(charter.members, [require_founded(running.home)])
     file = FederationFile(
