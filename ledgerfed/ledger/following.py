@@ -43,7 +43,8 @@ def blocks_after(
     """
     if number >= head.number and parent != head.hash:
         raise _other_branch(head.number)
-    is_near = head.number - number <= ledger.kept_blocks
+    kept = getattr(ledger, "kept_blocks", 0)  # a program's own ledger or connection lacks it
+    is_near = head.number - number <= kept
     settled = number if is_near else min(settled, head.number - NEWEST)
     if settled > number + 1:
         if parent is not None and header_at(ledger, number).hash != parent:
