@@ -199,6 +199,7 @@ def _described(asked: Asked, settings: Settings, least: int, notes: tuple[str, .
     caveats = planned_caveats(
         least, has_noise=settings.privacy is not None and bool(settings.privacy.epsilon)
     )
+    caveats = caveats if settings.privacy is not None else caveats[:1]  # the last is on sums
     public = (
         "all members of the consortium see these settings, also those who decline or are not invited. Of "
         f"your data they contain {task.from_proposers_data(settings)}"
