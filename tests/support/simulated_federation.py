@@ -105,6 +105,7 @@ class SimulatedFederation:
     """What the observer reads from a ledger, and the steps of a round. Documents go to `blobs`."""
 
     contract = NEWEST_CONTRACT
+    kept_blocks = 0
     late = False
     """Whether scores come late, from another committee member than the one whose turn it is."""
     silent: Collection[int] = frozenset({3})
