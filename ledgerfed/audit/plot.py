@@ -16,6 +16,8 @@ INK, GRID, MAIN, OTHER = "currentColor", "#9999994d", "#1f78c1", "#c77700"
 _RIGHT, _TOP, _BOTTOM = 20, 12, 42
 _ROW, _KEY, _LEAST_AXIS = 20, 28, 260
 """The height of a row, the length of a line in the legend, and that of an axis beside long labels."""
+_NARROW, _CAPTIONED_ROW = 380, 36
+"""The width at which labels can still be read on a phone, and the height of a row with its label above it."""
 
 Point = tuple[float, float]
 
@@ -103,6 +105,11 @@ class Plot:
             f'<circle cx="{x}" cy="{y}" r="3.5" fill="{fill}" stroke="{colour}" stroke-width="1.5" />'
         )
 
+    def caption(self, value: float, label: str) -> None:
+        """Write a label above the row with this value."""
+        x, y = self._at((self.x.low, value))
+        self._shapes.append(_text(x + 3, y - 9, fitted(label, self.width - x - 3), "start"))
+
     def svg(self) -> Markup:
         """Return the plot over its grid, with all text escaped."""
         grid = Plot(self.title, self.x, self.y, self.width, self.height, self.left)
@@ -135,6 +142,21 @@ def plot_with_rows(
     short = [without_middle(text, longest) for text in labels]
     left = round(16 + max(map(_width, short)))
     return Plot(title, x, rows_axis(short), max(width, left + _LEAST_AXIS), 58 + _ROW * len(labels), left)
+
+
+def narrow_plot_with_rows(title: str, x: Axis, labels: Sequence[str]) -> Plot:
+    """Return a plot that fits a phone, with a row for each short label beside it."""
+    room = _NARROW - _LEAST_AXIS - 16
+    return plot_with_rows(title, x, [fitted(label, room) for label in labels], width=_NARROW)
+
+
+def plot_with_captions(title: str, x: Axis, labels: Sequence[str]) -> Plot:
+    """Return a plot that fits a phone, with a row for each long label above it."""
+    rows = Axis("", 0.6 - len(labels), 0.7, [(-row, "") for row in range(len(labels))])
+    plot = Plot(title, x, rows, _NARROW, _TOP + _BOTTOM + _CAPTIONED_ROW * len(labels), _RIGHT)
+    for row, label in enumerate(labels):
+        plot.caption(-row, label)
+    return plot
 
 
 def fitted(text: str, room: float) -> str:

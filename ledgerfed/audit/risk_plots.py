@@ -8,7 +8,17 @@ from typing import Final
 
 from markupsafe import Markup
 
-from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, plot_with_rows
+from ledgerfed.audit.plot import (
+    INK,
+    OTHER,
+    Axis,
+    Plot,
+    Point,
+    linear_axis,
+    log_axis,
+    narrow_plot_with_rows,
+    plot_with_captions,
+)
 from ledgerfed.consensus.newton.decision import CONVERGED, CONVERGED_WITHOUT_RIDGE
 from ledgerfed.measures.figures import RiskRound
 from ledgerfed.measures.odds_ratios import OddsRatio
@@ -61,7 +71,7 @@ def forest_plot(terms: Sequence[OddsRatio]) -> Markup:
     ends = [1.0, *(end for t in terms for end in (t.lower, t.odds_ratio, t.upper) if not isnan(end))]
     ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
     x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
-    plot = plot_with_rows("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
+    plot = plot_with_captions("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
     plot.line([(1, plot.y.low), (1, plot.y.high)], INK, dashed=True)
     for row, term in enumerate(terms):
         if not isnan(term.lower):
@@ -74,7 +84,8 @@ def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Mark
     """Return each member's AUROC with its local model and with the federated one."""
     areas = [area for member in members for area in (member.auroc, member.local_auroc)]
     x = linear_axis("AUROC: higher is better", min(areas), max(areas))
-    plot = plot_with_rows("AUROC of each member, local and federated", x, [name(m.node) for m in members])
+    names = [name(member.node) for member in members]
+    plot = narrow_plot_with_rows("AUROC of each member, local and federated", x, names)
     for row, member in enumerate(members):
         plot.line([(member.local_auroc, -row), (member.auroc, -row)], INK, dashed=True)
         plot.dot((member.local_auroc, -row), OTHER, hollow=True)
