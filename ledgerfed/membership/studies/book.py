@@ -1,7 +1,8 @@
 """Keeps the signed documents of all studies in a node's directory.
 
 Rules:
-- a document is checked before it is stored, and again when it is read;
+- a document is checked before it is stored, and again when it is read, unless this process has checked
+  the same bytes: a monitor has every study read every few seconds;
 - files are only added, each in one step, so commands and the node need no lock;
 - a folder gets its name when it is complete. Of two proposals with one name, the later gets a suffix;
 - the first start of a study is the only one that is kept;
@@ -15,6 +16,7 @@ import shutil
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
@@ -31,6 +33,7 @@ SIGNED: Final = "signed"
 START, HURRIED, CLOSED_HERE, ERASED = "start.json", "hurried", "closed", "erased"
 MOST_ANSWERS: Final = 32
 """Of one member on one study, for each stance; so a member can always leave."""
+_KEPT_STUDIES, _KEPT_ANSWERS = 64, 1024
 _ANSWER: Final = "answer-"
 
 
@@ -78,18 +81,15 @@ class StudyBook:
             if (known := self._read.get(folder)) is not None and known[0] == names:
                 return known[1]
             path = folder / PROPOSAL
-            signed = SignedProposal.from_bytes(path.read_bytes())
-            signed.require_authentic()
+            signed = _checked_proposal(path.read_bytes())
             answers: list[SignedAnswer] = []
             start = None
             for path in (folder / SIGNED / name for name in names):
                 if path.name == START:
-                    start = SignedStart.from_bytes(path.read_bytes())
-                    start.require_authentic(signed)
+                    start = _checked_start(path.read_bytes(), signed)
                     answers += start.start.approvals
                 elif path.name.startswith(_ANSWER):
-                    answers.append(SignedAnswer.from_bytes(path.read_bytes()))
-                    answers[-1].require_authentic(signed.proposal)
+                    answers.append(_checked_answer(path.read_bytes(), signed))
         except (OSError, InvalidValueError, VerificationError) as error:
             raise StoreError(
                 f"{path} cannot be read: {error}; bring it back from a backup, or copy another member's"
@@ -186,6 +186,27 @@ class StudyBook:
     def mark_erased(self, record: StudyRecord) -> None:
         """Keep the node from ever running a study again, before its files are erased."""
         _add(record, ERASED, b"")
+
+
+@lru_cache(maxsize=_KEPT_STUDIES)
+def _checked_proposal(data: bytes) -> SignedProposal:
+    signed = SignedProposal.from_bytes(data)
+    signed.require_authentic()
+    return signed
+
+
+@lru_cache(maxsize=_KEPT_STUDIES)
+def _checked_start(data: bytes, signed: SignedProposal) -> SignedStart:
+    start = SignedStart.from_bytes(data)
+    start.require_authentic(signed)
+    return start
+
+
+@lru_cache(maxsize=_KEPT_ANSWERS)
+def _checked_answer(data: bytes, signed: SignedProposal) -> SignedAnswer:
+    answer = SignedAnswer.from_bytes(data)
+    answer.require_authentic(signed.proposal)
+    return answer
 
 
 def _add(record: StudyRecord, name: str, data: bytes) -> None:
