@@ -16,9 +16,9 @@ from httpx import Response
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
 from ledgerfed_api import Settings, create_app
-from ledgerfed_api.readers import admit
+from ledgerfed_api.readers import EVERYTHING, admit
 from ledgerfed_api.routes.risks import EXAMPLE
-from support import shown_studies
+from support import served_studies, shown_studies
 from support.forecasting_member import forecasting_member
 from support.network_walk import NetworkWalk, genesis_of
 from support.risk_walk import converged_walk, index
@@ -77,6 +77,7 @@ RISK_PATHS = {
 def examples() -> str:
     """Return the answers by operation."""
     answers = _of_forecasts() | _of_risks() | _of_sums() | _of_networks() | _of_a_study() | _of_a_member()
+    answers |= _of_a_consortium()
     assert all(answer.status_code == 200 for answer in answers.values())
     bodies = {name: answer.json() for name, answer in sorted(answers.items())}
     return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
@@ -91,6 +92,14 @@ def _of_a_member() -> dict[str, Response]:
                 "getForecasts": client.get("/v1/forecasts"),
                 "getForecastModels": client.get("/v1/forecasts/models"),
             }
+
+
+def _of_a_consortium() -> dict[str, Response]:
+    with tempfile.TemporaryDirectory() as directory:
+        home = served_studies.with_one_proposal(Path(directory))
+        key = {"Authorization": f"Bearer {admit(home, 'examples', EVERYTHING)}"}
+        with TestClient(create_app(Settings(workspace=home)), headers=key) as client:
+            return {"listStudies": client.get("/v1/studies"), "getStudy": client.get("/v1/studies/table1")}
 
 
 def _of_risks() -> dict[str, Response]:

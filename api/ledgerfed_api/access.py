@@ -6,14 +6,20 @@ from base64 import b64decode
 from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
+from typing import Final
 
 from fastapi import Request
+from starlette.types import Scope
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.store.privacy import is_private
+from ledgerfed.store.study_folders import is_study
 from ledgerfed_api.accounts import is_somebody_else
-from ledgerfed_api.readers import is_reader
+from ledgerfed_api.problems import OutOfScopeError
+from ledgerfed_api.readers import EVERYTHING, ReaderScope, scope_of
 
+STUDY_PREFIX: Final = "/studies/"
+OUT_OF_SCOPE: Final = "this key is for other studies; /v1/studies lists them, with their links"
 _LOCAL_NAMES = ("localhost", "127.0.0.1", "[::1]")
 _FROM_ELSEWHERE = frozenset({"forwarded", "x-forwarded-for", "x-real-ip", "via"})
 """What proxies add to a request."""
@@ -30,24 +36,53 @@ def require_home(request: Request, what: str = "forecasts") -> None:
 
 def require_reader(request: Request, directory: Path, what: str) -> None:
     """As `require_home`, but a reader's key will do; a browser sends none by itself, whatever page asks."""
-    kind, _, key = request.headers.get("authorization", "").partition(" ")
-    if kind.lower() != "bearer" or not is_reader(directory, key.strip()):
+    scope = key_scope(request, directory)
+    if scope is not None and not scope.covers(directory):
+        raise OutOfScopeError(OUT_OF_SCOPE)
+    is_bearer = request.headers.get("authorization", "").lower().startswith("bearer ")
+    if scope is None or not is_bearer:
         require_home(request, what)
 
 
 def may_read(request: Request, directory: Path) -> bool:
     """Return whether a request may see what derives from the members' updates.
 
-    In a private directory that takes the member's own account, or a reader key: as a bearer token, or as the
-    password that a browser asks for.
+    In a private directory and in every study's folder that takes the member's own account, or a reader key
+    for it: as a bearer token, or as the password that a browser asks for.
     """
-    if not is_private(directory):
+    if not is_guarded(directory):
         return True
+    scope = reader_scope(request, directory)
+    return scope is not None and scope.covers(directory)
+
+
+def is_guarded(directory: Path) -> bool:
+    """Return whether a directory is closed to strangers; a study's folder always is."""
+    return is_private(directory) or is_study(directory)
+
+
+def reader_scope(request: Request, directory: Path) -> ReaderScope | None:
+    """Return what a request may read, None for a stranger's; a key's scope holds at home, too."""
+    return key_scope(request, directory) or (EVERYTHING if is_at_home(request) else None)
+
+
+def key_scope(request: Request, directory: Path) -> ReaderScope | None:
+    """Return the scope of a request's reader key; None if it has no valid one."""
     kind, _, key = request.headers.get("authorization", "").partition(" ")
     if kind.lower() == "basic":
         with suppress(ValueError):
             kind, key = "bearer", b64decode(key).decode().partition(":")[2]
-    return (kind.lower() == "bearer" and is_reader(directory, key.strip())) or is_at_home(request)
+    return scope_of(directory, key.strip()) if kind.lower() == "bearer" else None
+
+
+def base_of(scope: Scope) -> str:
+    """Return what all paths of the application that has a request begin with: /studies/NAME, or nothing."""
+    return str(scope.get("root_path", ""))
+
+
+def route_path(scope: Scope) -> str:
+    """Return the path of a request without that beginning."""
+    return str(scope["path"]).removeprefix(base_of(scope))
 
 
 def host_of(request: Request) -> str:

@@ -8,6 +8,7 @@ from importlib.metadata import version
 
 from fastapi import FastAPI
 from fastapi.routing import APIRoute
+from starlette.concurrency import run_in_threadpool
 from starlette.middleware.cors import CORSMiddleware
 from starlette.types import Lifespan
 
@@ -34,16 +35,20 @@ from ledgerfed_api.routes import (
     risk_models,
     risks,
     rounds,
+    studies,
     sums,
     trail,
 )
 from ledgerfed_api.settings import Settings
+from ledgerfed_api.study_apps import StudyApps, StudyDispatch
+from ledgerfed_api.study_directory import StudyDirectory
 from ledgerfed_api.view import Desk
 
 DESCRIPTION = (
     "What a federation did and decided, read from an index of its ledger. Nothing here has to be believed: "
     "hashes, signatures, roots and transcripts lead to the contract, and proofs can be checked without this "
-    "server."
+    "server. Each study that this site is in has the same resources under /studies/NAME, such as "
+    "/studies/NAME/v1/risks; /v1/studies has the links."
 )
 
 
@@ -54,13 +59,16 @@ def create_app(settings: Settings) -> FastAPI:
         StoreError: the workspace or the database cannot be used.
     """
     store = open_store(settings.workspace, settings.database_url)
+    study_apps = StudyApps(settings, create_app)
 
     @asynccontextmanager
     async def lifespan(_app: FastAPI) -> AsyncIterator[None]:
         yield
+        await run_in_threadpool(study_apps.close)
         store.close()
 
     app = bare_app(lifespan)
+    app.add_middleware(StudyDispatch, home=settings.workspace, apps=study_apps)
     app.add_middleware(Guard, settings=settings)
     if settings.origins:
         app.add_middleware(
@@ -69,6 +77,8 @@ def create_app(settings: Settings) -> FastAPI:
             allow_headers=["Authorization", "Last-Event-ID"],
             expose_headers=[HEADER],
         )
+    app.state.study_apps = study_apps
+    app.state.studies = StudyDirectory(settings.workspace)
     app.state.bell = live.Bell()
     app.state.balances = None  # the same: addresses -> what each owns, in wei
     app.state.observe = None  # the same: hash of a transaction -> what it did, its gas and who paid
@@ -95,6 +105,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
     app.add_middleware(Ignored)
     app.add_middleware(Memory)
     for routes in (
+        studies,
         federations,
         rounds,
         nodes,

@@ -2,10 +2,29 @@
 
 from __future__ import annotations
 
-from ledgerfed.runtime.health.concerns import Concern, concerns_in
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.runtime.health.concerns import (
+    CHAIN_AWAY,
+    DISK_FULL,
+    LINK_FAILS,
+    NODE_STOPPED,
+    POLICY_DAMAGED,
+    STUDY_FAILS,
+    STUDY_HELD_UP,
+    STUDY_WAITS,
+    Concern,
+    concerns_in,
+)
 from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.store.reading import read_round
 from ledgerfed_api.view import Desk, View
+
+OF_THE_NODE: Final = (DISK_FULL, NODE_STOPPED, CHAIN_AWAY, LINK_FAILS, POLICY_DAMAGED)
+"""The kinds of concern that bear on every study of a node, and tell nothing of any."""
+OF_STUDIES: Final = (STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS)
+"""The kinds that a server tells study by study, so that each reader learns only of its own."""
 
 
 def concerns_of(desk: Desk, *, at_home: bool = False) -> tuple[Concern, ...]:
@@ -19,7 +38,13 @@ def concerns_of(desk: Desk, *, at_home: bool = False) -> tuple[Concern, ...]:
     with desk.store.database.read() as connection:
         served = desk.served(connection)
         standing = _standing(desk.view(connection, served[-1])) if served else None
-    return concerns_in(desk.settings.workspace, desk.chain(), standing, at_home=at_home)
+    return concerns_in(desk.settings.workspace, desk.chain(), standing, at_home=at_home, with_studies=False)
+
+
+def study_concerns(folder: Path, *, at_home: bool) -> tuple[Concern, ...]:
+    """Return the concerns of a study's rounds that its state does not tell; it opens no index."""
+    found = concerns_in(folder, at_home=at_home, with_studies=False)
+    return tuple(one for one in found if one.kind not in (*OF_THE_NODE, *OF_STUDIES))
 
 
 def _standing(view: View) -> LedgerSummary | None:

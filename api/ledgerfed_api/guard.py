@@ -3,6 +3,7 @@
 Rules:
 - every path needs a key unless `is_open` names it, so a new route is closed. Models, scores and verdicts all
   derive from the members' updates;
+- a key for other studies than the directory's own gets only the paths that list studies, or lead to one;
 - a request under a host name that the settings do not know is refused, with or without a key: another site
   may have pointed its name at this machine (DNS rebinding);
 - the guard stands before the answers in memory, and no shared cache may keep what it lets through.
@@ -20,8 +21,18 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from ledgerfed.errors import StoreError
 from ledgerfed.store.privacy import is_private
-from ledgerfed_api.access import host_of, is_known_host, may_read
-from ledgerfed_api.problems import problem
+from ledgerfed.store.study_folders import is_study
+from ledgerfed_api.access import (
+    OUT_OF_SCOPE,
+    STUDY_PREFIX,
+    host_of,
+    is_guarded,
+    is_known_host,
+    key_scope,
+    may_read,
+    route_path,
+)
+from ledgerfed_api.problems import KeyRequiredError, OutOfScopeError, problem
 from ledgerfed_api.settings import Settings
 
 _OPEN: Final = frozenset({"/healthz", "/readyz", "/v1/node/health", "/metrics", "/openapi.json"})
@@ -41,12 +52,12 @@ class Guard:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Refuse a request, or pass it on."""
-        if scope["type"] != "http" or not (self._settings.hosts or is_private(self._settings.workspace)):
+        if scope["type"] != "http" or not (self._settings.hosts or is_guarded(self._settings.workspace)):
             await self._app(scope, receive, send)
             return
 
         async def send_privately(message: Message) -> None:
-            if message["type"] == "http.response.start" and is_private(self._settings.workspace):
+            if message["type"] == "http.response.start" and is_guarded(self._settings.workspace):
                 message = {**message, "headers": list(message["headers"])}  # the memory keeps the original
                 headers = MutableHeaders(scope=message)
                 if (allowed := headers.get("cache-control", "")).startswith("public"):
@@ -57,18 +68,30 @@ class Guard:
         await (refusal or self._app)(scope, receive, send_privately)
 
     def _refusal(self, request: Request) -> Response | None:
-        if not is_known_host(host := host_of(request), self._settings.hosts):
+        directory, host = self._settings.workspace, host_of(request)
+        checks_host = self._settings.hosts or is_private(directory)
+        if checks_host and not is_known_host(host, self._settings.hosts):
             detail = (
                 f"this server is not known as {host[:253]!r}; its operator can name it in LEDGERFED_HOSTS"
             )
             return problem(request, "unknown-host", detail)
+        path = route_path(request.scope)
         try:
-            if is_open(request.scope["path"]) or may_read(request, self._settings.workspace):
+            if is_open(path) or may_read(request, directory):
                 return None
+            has_key = key_scope(request, directory) is not None
         except StoreError as error:
             return problem(request, error.code, str(error))
-        detail = "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`)"
-        refusal = problem(request, "key-required", detail)
-        refusal.headers.append("WWW-Authenticate", 'Bearer realm="ledgerfed"')
-        refusal.headers.append("WWW-Authenticate", 'Basic realm="ledgerfed: the password is a reader key"')
-        return refusal
+        if not has_key:
+            detail = (
+                "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`)"
+            )
+            return problem(request, KeyRequiredError.code, detail)
+        if _lists_studies(path) and not is_study(directory):
+            return None
+        return problem(request, OutOfScopeError.code, OUT_OF_SCOPE)
+
+
+def _lists_studies(path: str) -> bool:
+    """Return whether a path answers every reader, each with the studies of its scope alone."""
+    return path in ("/", "/banner", "/v1/studies") or path.startswith((STUDY_PREFIX, "/v1/studies/"))

@@ -13,6 +13,7 @@ from ledgerfed_api.guard import is_open
 from ledgerfed_api.problems import MEDIA_TYPE, Problem
 
 TAGS = [
+    {"name": "studies", "description": "The studies of a consortium: proposals, answers, and links to each"},
     {"name": "federations", "description": "Deployed contracts and their configuration"},
     {"name": "rounds", "description": "Rounds: phase, commitments, verdicts, scores, certificate, documents"},
     {"name": "nodes", "description": "The registry with its keys, and certified reputations"},
@@ -108,8 +109,11 @@ def _describe_problems(operation: dict[str, Any], path: str) -> None:
         wanted = wanted | {"404": _PROBLEMS["404"]} | _EVERYWHERE
     if not is_open(path):
         operation["security"] = [{}, {"readerKey": []}]
-        wanted = wanted | {"401": "The directory is private, and no reader key was given"}
-    if path.startswith("/v1/federations"):
+        wanted = wanted | {
+            "401": "The directory is private, and no reader key was given",
+            "403": "The reader key is for other studies",
+        }
+    if path.startswith(("/v1/federations", "/v1/studies")):
         wanted = wanted | _EVERYWHERE
         responses["304"] = {"description": "The copy that If-None-Match names still stands"}
     reference = {"schema": {"$ref": "#/components/schemas/Problem"}}

@@ -63,7 +63,7 @@ PageAsked = Annotated[PageRequest, Depends(page_request)]
 
 
 def cut(
-    view: View,
+    view: View | None,
     key: CursorKey,
     asked: PageRequest,
     read: Callable[[Key | None, int], Sequence[_T]],
@@ -71,19 +71,22 @@ def cut(
 ) -> Cut[_T]:
     """Return the page that was asked for; `read` gives so many items behind a key.
 
+    A list that is not read from the chain has no `view`.
+
     Raises:
         CursorError: the cursor is of another list; CursorStaleError: a fork took back what it stood on.
     """
     after = None
     if asked.cursor is not None:
         position = key.read(asked.scope, asked.cursor)
-        _require_fresh(view, position)
+        if view is not None:
+            _require_fresh(view, position)
         after = position.key
     items = read(after, asked.limit + 1)
     if len(items) <= asked.limit:
         return Cut(items, None, None)
     items = items[: asked.limit]
-    reached = view.reached
+    reached = None if view is None else view.reached
     number, block_hash = (-1, "") if reached is None else (reached.number, reached.hash.hex())
     cursor = key.write(asked.scope, Position(key_of(items[-1]), number, block_hash))
     query = "&".join(filter(None, (asked.filters, urlencode({"limit": asked.limit, "cursor": cursor}))))
@@ -91,7 +94,7 @@ def cut(
 
 
 def cut_list(
-    view: View, key: CursorKey, asked: PageRequest, items: Sequence[_T], key_of: Callable[[_T], Key]
+    view: View | None, key: CursorKey, asked: PageRequest, items: Sequence[_T], key_of: Callable[[_T], Key]
 ) -> Cut[_T]:
     """Return the page that was asked for of a list in memory, whose keys ascend; raises as `cut`."""
 

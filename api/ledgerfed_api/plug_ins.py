@@ -8,6 +8,7 @@ from __future__ import annotations
 from ledgerfed.errors import NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.directory_version import require_known
 from ledgerfed_api.view import Desk
 
@@ -25,6 +26,10 @@ def refuse_plug_in(config: FederationConfig | None) -> None:
 
 def _require_predictions(config: FederationConfig | None) -> None:
     refuse_plug_in(config)
+    if config is not None and config.task_name == CONSORTIUM:
+        raise NotFoundError(
+            "a consortium has no forecasts or risks of its own; /v1/studies links its studies'"
+        )
     if config is not None and config.plan is not None:
         raise NotFoundError("this federation computes statistics, and has no forecasts or risks; see results")
 

@@ -22,7 +22,7 @@ from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay.events import Genesis
@@ -39,6 +39,7 @@ TASKS: Final = {
     NETWORK: NETWORK,
     TRANSFORMER: NETWORK,
     STATISTICS: STATISTICS,
+    CONSORTIUM: CONSORTIUM,
 }
 """The value of the field `task` for each built-in task."""
 

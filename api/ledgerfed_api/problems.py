@@ -45,6 +45,11 @@ CATALOGUE: Mapping[str, Kind] = {
         "The member makes a key with `ledgerfed key reader NAME`. Send it as `Authorization: Bearer KEY`, or "
         "give it to a browser as the password.",
     ),
+    "out-of-scope": Kind(
+        403,
+        "The key is for other studies",
+        "Follow the links of /v1/studies, or ask the member for a key with `--study NAME`.",
+    ),
     "unknown-host": Kind(
         421, "The server is not known by this name", "Use its IP address, or name it in LEDGERFED_HOSTS."
     ),
@@ -64,6 +69,18 @@ CATALOGUE: Mapping[str, Kind] = {
     "store": Kind(503, "The store cannot be read", "Try again later; the operator finds it in the log."),
     "internal": Kind(500, "The server failed", "Report trace_id to the operator."),
 }
+
+
+class KeyRequiredError(LedgerFedError):
+    """A stranger asks for what is private."""
+
+    code = "key-required"
+
+
+class OutOfScopeError(LedgerFedError):
+    """The reader key is valid, but not for this study."""
+
+    code = "out-of-scope"
 
 
 class CursorError(InvalidValueError):
@@ -158,7 +175,11 @@ def problem(request: Request, code: str, detail: str, errors: list[FieldProblem]
     elif kind.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         _log.error("%s %s: %s", document.trace_id, request.url.path, detail)
     body = document.model_dump_json().encode()
-    return Response(body, kind.status, headers, MEDIA_TYPE)
+    answer = Response(body, kind.status, headers, MEDIA_TYPE)
+    if code == KeyRequiredError.code:
+        answer.headers.append("WWW-Authenticate", 'Bearer realm="ledgerfed"')
+        answer.headers.append("WWW-Authenticate", 'Basic realm="ledgerfed: the password is a reader key"')
+    return answer
 
 
 def _answer(request: Request, error: Exception) -> Response:
@@ -167,7 +188,7 @@ def _answer(request: Request, error: Exception) -> Response:
             return problem(request, "invalid-request", "the request is malformed", _fields(error.errors()))
         case HTTPException(status_code=HTTPStatus.METHOD_NOT_ALLOWED):
             refusal = problem(request, "method-not-allowed", f"{request.method} is not allowed here")
-            refusal.headers["Allow"] = "GET, POST" if request.url.path == "/v1/risks" else "GET"
+            refusal.headers["Allow"] = "GET, POST" if request.url.path.endswith("/v1/risks") else "GET"
             return refusal
         case HTTPException():
             return problem(request, "not-found", f"there is nothing at {request.url.path}")

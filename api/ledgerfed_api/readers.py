@@ -1,4 +1,12 @@
-"""Keys with which programs elsewhere read what is not public; stored as hashes only."""
+"""Keys with which programs elsewhere read what is not public; stored as hashes only.
+
+Rules:
+- a key reads the studies of its scope. One without a scope reads the federation of the directory itself, as
+  in earlier releases, and never a study that came later;
+- the scope follows the hash in the same text. An earlier release compares the whole text, so it takes a key
+  with a scope for none at all, and can still revoke it;
+- a study's folder has no keys: they are those of the consortium's directory.
+"""
 
 from __future__ import annotations
 
@@ -6,22 +14,43 @@ import hashlib
 import hmac
 import json
 import secrets
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConflictError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
+from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 
 FILE: Final = "readers.json"
+ROOT, ALL = ".", "*"
+"""In a scope: the federation of the directory itself; and that with all studies, later ones included."""
 
 
-def admit(directory: Path, name: str) -> str:
+@dataclass(frozen=True, slots=True)
+class ReaderScope:
+    """What somebody may read: ROOT, ALL, and the names of studies' folders."""
+
+    studies: frozenset[str]
+
+    def covers(self, directory: Path) -> bool:
+        """Return whether a node's directory, or a study's folder, may be read."""
+        name = study_name(directory) if is_study(directory) else ROOT
+        return ALL in self.studies or name in self.studies
+
+
+ROOT_ONLY: Final = ReaderScope(frozenset({ROOT}))
+EVERYTHING: Final = ReaderScope(frozenset({ALL}))
+
+
+def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY) -> str:
     """Return a new key for the reader `name`; it is shown only now."""
     readers = _readers(directory)
     if name in readers:
         raise ConflictError(f"{name} has a key; take it back first (--revoke), or choose another name")
     key = secrets.token_urlsafe(32)
-    _write(directory, {**readers, name: _hash(key)})
+    limits = "" if scope == ROOT_ONLY else " " + ",".join(sorted(scope.studies))
+    _write(directory, {**readers, name: _hash(key) + limits})
     return key
 
 
@@ -33,10 +62,20 @@ def dismiss(directory: Path, name: str) -> None:
     _write(directory, {other: known for other, known in readers.items() if other != name})
 
 
+def scope_of(directory: Path, key: str) -> ReaderScope | None:
+    """Return what a key reads; None if it belongs to no reader."""
+    asked = _hash(key).encode()
+    for stored in _readers(directory).values():
+        known, is_limited, studies = stored.partition(" ")
+        if hmac.compare_digest(asked, known.encode(errors="replace")):
+            return ReaderScope(frozenset(studies.split(","))) if is_limited else ROOT_ONLY
+    return None
+
+
 def is_reader(directory: Path, key: str) -> bool:
-    """Return whether the key belongs to a reader."""
-    asked = _hash(key)
-    return any(hmac.compare_digest(asked, known) for known in _readers(directory).values())
+    """Return whether the key reads this directory, or this study's folder."""
+    scope = scope_of(directory, key)
+    return scope is not None and scope.covers(directory)
 
 
 def _hash(key: str) -> str:
@@ -44,15 +83,18 @@ def _hash(key: str) -> str:
 
 
 def _readers(directory: Path) -> dict[str, str]:
-    path = directory / FILE
+    path = consortium_home(directory) / FILE
+    remedy = "move it away and give out new keys"
     try:
-        readers: dict[str, str] = json.loads(path.read_text("utf-8")) if path.exists() else {}
+        readers = json.loads(path.read_text("utf-8")) if path.exists() else {}
     except OSError as error:
         raise StoreError(f"{path} cannot be read: {error.strerror}; make it accessible") from error
-    except ValueError as error:
-        raise StoreError(f"{path} is damaged: {error}; move it away and give out new keys") from error
+    except (ValueError, RecursionError) as error:
+        raise StoreError(f"{path} is damaged: {error}; {remedy}") from error
+    if not isinstance(readers, dict) or not all(isinstance(stored, str) for stored in readers.values()):
+        raise StoreError(f"{path} is damaged: it does not have a text for each name; {remedy}")
     return readers
 
 
 def _write(directory: Path, readers: dict[str, str]) -> None:
-    write_whole(directory / FILE, json.dumps(readers, indent=1).encode())
+    write_whole(consortium_home(directory) / FILE, json.dumps(readers, indent=1).encode())

@@ -776,6 +776,14 @@ class Health(Schema):
     checks: list[Check]
 
 
+class NodeHealth(Health):
+    """The same, with a consortium's studies."""
+
+    studies: list[Check] = Field(
+        description="Those that the reader may know, and a count of all; none changes the status"
+    )
+
+
 class ProblemKind(Schema):
     """What a problem code means and what to do about it."""
 

@@ -40,6 +40,10 @@ groups:
         expr: ledgerfed_terms_changed == 1
         annotations:
           summary: New terms disclose more than this member has accepted; it sends nothing under them. See `ledgerfed status`.
+      - alert: PolicyDamaged
+        expr: ledgerfed_policy_damaged == 1
+        annotations:
+          summary: The site's policy cannot be read, so no study gets data. `ledgerfed policy` says what is wrong.
       - alert: ChangeWaits
         expr: ledgerfed_change_waits == 1
         labels:
@@ -77,6 +81,17 @@ groups:
         for: 1h
         annotations:
           summary: The node here sends no update. `ledgerfed status` gives the reason and a remedy.
+      - alert: StudyHeldUp  # a reader key gets the values of its studies by name, too
+        expr: ledgerfed_studies_held_up > 0 or ledgerfed_studies_unreadable == 1
+        for: 1m
+        annotations:
+          summary: A study makes no rounds at this site. `ledgerfed study list` says which, and why.
+      - alert: StudyWaits
+        expr: ledgerfed_studies_waiting > 0
+        labels:
+          severity: info
+        annotations:
+          summary: A study waits for this site. `ledgerfed study list` has the command.
       - alert: AccountNearlyEmpty  # the committee pays by turns; where gas is free, the metric is left out
         expr: ledgerfed_account_wei < 1e16
         annotations:

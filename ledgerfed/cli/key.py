@@ -8,8 +8,10 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
 from ledgerfed.runtime.storage.directory import founded, own_signer
+from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
@@ -36,31 +38,54 @@ def show(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: optio
 def reader(
     name: Annotated[str, typer.Argument(help="What you call the program that is to read.")],
     directory: options.NodeDirectory = options.DEFAULT_NODE,
+    studies: Annotated[
+        list[str] | None, typer.Option("--study", help="A study that it may read; repeat it for several.")
+    ] = None,
+    all_studies: Annotated[
+        bool, typer.Option("--all-studies", help="It may read every study, also later ones.")
+    ] = False,
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
     """Issue a key for the REST API and the dashboard.
 
-    It prints the key once; a program on another machine sends it with each request.
+    It prints the key once; a program on another machine sends it with each request. With --study, the
+    key reads the named studies and nothing of any other. No key gains a later study, but with --all-studies.
 
     Example: ledgerfed key reader dashboard --dir ledgerfed-node
     """
-    from ledgerfed_api.readers import admit, dismiss
+    from ledgerfed_api.reader_scopes import chosen_scope
+    from ledgerfed_api.readers import ROOT_ONLY, admit, dismiss
 
     from ledgerfed.runtime.storage.member_record import remembered
 
     if founded(directory) is None:
         remembered(directory)  # it is a node's directory
     if revoke:
+        if studies or all_studies:
+            raise InvalidValueError(
+                "--revoke takes the whole key back; leave the studies out, then issue another"
+            )
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
-    key = admit(directory, name)
-    results = _RESULTS.get(product_in(directory) or FORECAST)
-    what = "the federation's updates" if results is None else f"the federation's updates and your {results}"
+    chosen = chosen_scope(directory, studies or (), is_all=all_studies)
+    if chosen.scope == ROOT_ONLY:
+        results = _RESULTS.get(product_in(consortium_home(directory)) or FORECAST)
+        what = (
+            "the federation's updates" if results is None else f"the federation's updates and your {results}"
+        )
+        resource = results or "federations"
+    else:
+        which = "every study, also later ones," if all_studies else ", ".join(chosen.names)
+        what, resource = f"the updates and your results of {which}", "studies"
+    key = admit(directory, name, chosen.scope)
     lines = [
         f"{name} reads {what} with this key, which is shown only now:",
-        f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{results or "federations"}',
+        f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{resource}',
         "In a browser, give it as the password, with any user name.",
     ]
-    emit({"reader": name, "key": key}, as_json=as_json, lines=lines)
+    if chosen.others:
+        lines.append(f"It reads nothing of {', '.join(chosen.others)}, nor of later studies.")
+    document = {"reader": name, "key": key, "studies": [*chosen.names], "all_studies": all_studies}
+    emit(document, as_json=as_json, lines=lines)

@@ -8,7 +8,7 @@ import socket
 import threading
 import webbrowser
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from functools import lru_cache
 from pathlib import Path
 from types import FrameType
@@ -23,8 +23,10 @@ from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.runtime.storage.directory import KEY, require_founded
+from ledgerfed.store.study_folders import consortium_home
 
 if TYPE_CHECKING:
+    from fastapi import FastAPI
     from ledgerfed_api import Settings
     from uvicorn import Server
 
@@ -77,7 +79,8 @@ def serve(
 ) -> None:
     """Serve a federation's dashboard and REST API.
 
-    For a member's directory, the dashboard also shows that member's forecasts or risks.
+    For a member's directory, the dashboard also shows that member's forecasts or risks. Each study is
+    served under /studies/NAME/.
 
     Example: ledgerfed serve --dir ledgerfed-node --open
     """
@@ -187,50 +190,68 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     """
     from ledgerfed_api import create_app
 
-    from ledgerfed.ledger.reader import LedgerReader
-    from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.network.web_server import web_server
-    from ledgerfed.protocol.hashing import EMPTY
-    from ledgerfed.runtime.health.balances import Balances
-    from ledgerfed.runtime.storage.workspace import chain_of
-    from ledgerfed.store.chain_log import block_of
 
     file = require_founded(settings.workspace)
     with ExitStack() as stack:
         app = create_app(settings)
-        desk = app.state.desk
-        store = stack.enter_context(desk.store)  # the application closes it only if it has run
+        store = stack.enter_context(app.state.desk.store)  # the application closes it only if it has run
         indexing = _indexing(stack, store, file, rpc, finality, waits=of_node)
-        desk.chain, desk.pending, desk.trouble = indexing.watch.sight, indexing.pending, indexing.trouble
+        stack.enter_context(_following(app, indexing, file, of_node=of_node))
 
-        def asked() -> JsonRpc:
-            return JsonRpc(indexing.source.url, attempts=1, timeout=ASK_SECONDS)
+        def follow_study(study: FastAPI) -> AbstractContextManager[None]:
+            own = study.state.desk.store
+            own_file = require_founded(own.directory)
+            return _following(study, indexing.of_study(own, own_file), own_file, of_node=of_node)
 
-        def observed(transaction: bytes) -> ObservedTransaction:
-            with store.database.read() as connection:
-                block = block_of(connection, transaction)
-            return LedgerReader(asked(), file.federation).observe(block or EMPTY, transaction)
-
-        def report(ending: str) -> bytes:
-            live = None if indexing.watch.sight().is_away else indexing.source.url
-            with chain_of(store.directory, live, or_copy=True) as url:
-                return report_for_page(url, store, file, ending)
-
-        app.state.balances = Balances(asked)
-        app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(observed)
-        app.state.report = report
-        from_copy = not of_node and indexing.source.movable and indexing.watch.sight().is_away
-        stack.enter_context(indexing.running(FOLLOW_SECONDS, app.state.bell.ring, from_copy=from_copy))
-        indexing.await_first_look(FIRST_SECONDS)
+        studies = stack.enter_context(closing(app.state.study_apps))
+        studies.follow = follow_study
         server = web_server(app, log_level="warning", log_config=None)
         leave = server.handle_exit
 
         def close(sig: int, frame: FrameType | None) -> None:
             app.state.closing = True  # who listens to events would keep the server running
+            studies.end_streams()
             leave(sig, frame)
 
         server.handle_exit = close  # type: ignore[method-assign]
         yield server
+
+
+@contextmanager
+def _following(app: FastAPI, indexing: Indexing, file: FederationFile, *, of_node: bool) -> Iterator[None]:
+    """Keep an application's index in step with the chain, and let it ask the chain for gas and reports."""
+    from ledgerfed.ledger.reader import LedgerReader
+    from ledgerfed.ledger.rpc import JsonRpc
+    from ledgerfed.protocol.hashing import EMPTY
+    from ledgerfed.runtime.health.balances import Balances
+    from ledgerfed.runtime.storage.workspace import chain_of
+    from ledgerfed.store.chain_log import block_of
+
+    desk = app.state.desk
+    store = desk.store
+    desk.chain, desk.pending, desk.trouble = indexing.watch.sight, indexing.pending, indexing.trouble
+
+    def asked() -> JsonRpc:
+        return JsonRpc(indexing.source.url, attempts=1, timeout=ASK_SECONDS)
+
+    def observed(transaction: bytes) -> ObservedTransaction:
+        with store.database.read() as connection:
+            block = block_of(connection, transaction)
+        return LedgerReader(asked(), file.federation).observe(block or EMPTY, transaction)
+
+    def report(ending: str) -> bytes:
+        live = None if indexing.watch.sight().is_away else indexing.source.url
+        with chain_of(consortium_home(store.directory), live, or_copy=True) as url:
+            return report_for_page(url, store, file, ending)
+
+    app.state.balances = Balances(asked)
+    app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(observed)
+    app.state.report = report
+    from_copy = not of_node and indexing.source.movable and indexing.watch.sight().is_away
+    with indexing.running(FOLLOW_SECONDS, app.state.bell.ring, from_copy=from_copy):
+        indexing.await_first_look(FIRST_SECONDS)
+        yield
 
 
 def _settings(directory: Path, **given: Any) -> Settings:
@@ -256,7 +277,7 @@ def _indexing(
     from ledgerfed.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_place import remembered_chain
 
-    home, final = store.directory, Finality.from_text(finality)
+    home, final = consortium_home(store.directory), Finality.from_text(finality)
     try:
         url = stack.enter_context(chain_of(home, rpc))
     except ChainUnreachableError as error:

@@ -26,6 +26,11 @@ def is_study(directory: Path) -> bool:
     return whole.parent.name == STUDIES and (whole.name.startswith(DRAFT) or (whole / PROPOSAL).exists())
 
 
+def study_name(folder: Path) -> str:
+    """Return what this site calls the study in a folder, however the path is written."""
+    return Path(os.path.abspath(folder)).name
+
+
 def consortium_home(directory: Path) -> Path:
     """Return the node's directory that has a study's folder; any other directory is returned as it is."""
     return Path(os.path.normpath(directory / ".." / "..")) if is_study(directory) else directory

@@ -80,10 +80,11 @@ def lab(new_lab) -> Lab:
 def test_every_route_answers_for_a_network_or_says_why_not(lab):
     known = {"federation": to_hex(lab.walk.federation.contract), "model_hash": to_hex(lab.walk.now.model)}
     known |= {"round_id": 3, "number": 3, "node": FLIPS, "update_id": LATE, "epoch_id": 0}
-    known |= {"code": "not-found", "name": "page.css", "result_id": "table1"}
+    known |= {"code": "not-found", "result_id": "table1"}
     for path, methods in lab.home.get("/openapi.json").json()["paths"].items():
         if path == "/v1/federations/{federation}/events":  # a stream without end
             continue
+        known["name"] = "page.css" if "static" in path else lab.walk.config.name
         asked = path.format(**known, ending="csv" if "events" in path else "html")
         end = asked.rpartition("/")[2]
         for method in methods:

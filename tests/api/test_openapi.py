@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import write_api_examples
 from fastapi import routing
-from ledgerfed_api import result_schemas, risk_schemas, schemas
+from ledgerfed_api import result_schemas, risk_schemas, schemas, study_schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
@@ -36,7 +36,11 @@ def test_the_committed_description_is_the_present_one() -> None:
 def test_the_description_has_every_route_of_the_application_and_no_other() -> None:
     app = bare_app()
     routes = getattr(routing, "iter_route_contexts", iter)(app.routes)  # older FastAPI has a flat list
-    served = {(route.path, method.lower()) for route in routes for method in route.methods - {"HEAD"}}
+    served = {
+        (route.path.replace(":path}", "}"), method.lower())
+        for route in routes
+        for method in route.methods - {"HEAD"}
+    }
     assert ("/v1/forecasts", "get") in served
     assert {
         (path, method) for path, methods in app.openapi()["paths"].items() for method in methods
@@ -54,12 +58,16 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
     for _, operation in _operations(document):
         content = operation["responses"]["200"]["content"].get("application/json", {})
         if "$ref" in content.get("schema", {}):
-            model = (vars(schemas) | vars(risk_schemas) | vars(forecast_schemas) | vars(result_schemas))[
-                content["schema"]["$ref"].rsplit("/", 1)[1]
-            ]
+            model = (
+                vars(schemas)
+                | vars(risk_schemas)
+                | vars(forecast_schemas)
+                | vars(result_schemas)
+                | vars(study_schemas)
+            )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 40
+    assert checked == 42
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:

@@ -31,13 +31,13 @@ _DAY: Final = np.timedelta64(86_400, "s")
 
 
 def forecasting_member(
-    store: Store, rounds: int, horizon: int = 7, names: Sequence[str] = NAMES
+    store: Store, rounds: int, horizon: int = 7, names: Sequence[str] = NAMES, name: str = "demo"
 ) -> SimulatedFederation:
     """Fill the store's directory as that of member 0, and return the indexed chain.
 
     Member 1 is refused in every third round, and member 2 is absent in every fourth.
     """
-    directory, chain = store.directory, SimulatedFederation(store.blobs, nodes=len(names))
+    directory, chain = store.directory, SimulatedFederation(store.blobs, nodes=len(names), name=name)
     write_federation(directory, chain, names)
     for number in range(1, rounds + 1):
         manifest = chain.run_round({1: Reason.OUTLIER} if number % 3 == 0 else {}, [2] * (number % 4 == 0))

@@ -7,15 +7,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import quote
 
-from ledgerfed.audit.claims import plug_in_note
 from ledgerfed.audit.conduct import is_refusal
-from ledgerfed.audit.networks import COVERED, Design
-from ledgerfed.audit.risk_sections import network_sections, predicted, questions, risk_sections, sum_sections
+from ledgerfed.audit.networks import COVERED
+from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
 from ledgerfed.audit.study_sections import study_sections
-from ledgerfed.audit.sums import given_up_words, reputation_words, verified_words
-from ledgerfed.errors import LedgerFedError, NewerVersionError
+from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
-from ledgerfed.measures.figures import NO_DEVICE, RiskRound
+from ledgerfed.measures.figures import RiskRound
 from ledgerfed.network.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -38,9 +36,9 @@ from ledgerfed.store.reading import (
     read_trail,
 )
 from ledgerfed.store.records import RoundRecord
-from ledgerfed.tasks.products import product_of
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.networks import design_of, has_weights
+from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.history import MOST, history, reputation_chart
 from ledgerfed_api.pages.peers import peer_graph
 from ledgerfed_api.pages.words import (
@@ -87,10 +85,10 @@ Observe = Callable[[bytes], ObservedTransaction]
 
 
 class Page:
-    """One look at a federation."""
+    """One look at a federation, whose paths begin with `base`."""
 
-    def __init__(self, view: View) -> None:
-        self.view = view
+    def __init__(self, view: View, base: str = "") -> None:
+        self.view, self._base = view, base
 
     def name(self, node: int) -> str:
         """Return what people call a member."""
@@ -99,40 +97,7 @@ class Page:
     def frame(self) -> Context:
         """Return what every page shows."""
         contract = to_hex(self.view.record.federation.contract)
-        basis, config = self.view.risk, self.view.config
-        return {
-            "federation": self.view.title or "A federation",
-            "contract": contract,
-            "name": self.name,
-            "risk_of": None if basis is None else predicted(basis),
-            "trains": self._trains(),
-            "plug_in": self.view.plug_in,
-            "plug_in_note": plug_in_note(config),
-            "forecasts": self._forecasts(),
-            "no_device": NO_DEVICE,
-            "hidden": self.view.is_hidden,
-            "by_descent": config is not None and config.has_descent,
-            "planned": self.view.has_plan,
-            "of_sums": {
-                "verified": verified_words(config),
-                "reputation": reputation_words(config),
-                "given_up": given_up_words(config),
-            },
-        }
-
-    def _trains(self) -> str | None:
-        """Return what is trained in the scheme `vector`; None in another."""
-        config = self.view.config
-        return None if config is None or config.network is None else Design((config,)).subject
-
-    def _forecasts(self) -> bool:
-        """Return whether members get forecasts; those of a later release's model cannot be shown."""
-        if self.view.plug_in is not None:
-            return False
-        try:
-            return self.view.config is None or product_of(self.view.config) == FORECAST
-        except NewerVersionError:
-            return False
+        return frame_of(self.view.config, contract) | {"name": self.name}
 
     def known(self) -> dict[str, str]:
         """Return values of the API's parameters that lead to something in this federation."""
@@ -239,7 +204,7 @@ class Page:
     def results(self) -> Context:
         """Return the tables of a plan as far as they are certified; NotFoundError: the scheme is another."""
         found, study = study_of(self.view)
-        path = f"/v1/federations/{to_hex(self.view.record.federation.contract)}/results"
+        path = f"{self._base}/v1/federations/{to_hex(self.view.record.federation.contract)}/results"
         return {
             "number": found.number,
             "study": study,

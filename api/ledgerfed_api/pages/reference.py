@@ -20,6 +20,7 @@ def resources(
     of_network: bool = False,
     of_plug_in: bool = False,
     of_plan: bool = False,
+    of_studies: bool = False,
 ) -> list[dict[str, Any]]:
     """Return the resources of an OpenAPI document by tag, in the order of the tags.
 
@@ -27,7 +28,8 @@ def resources(
     Only the page `of_risk` has the resources of risk federations. It has no other examples, since those are
     of a federation that forecasts. Only the page `of_sums` has the resources of secure sums, and only that
     `of_network` those of networks, which are its only examples too. The dashboard's own pages are left out.
-    The page `of_plug_in` has neither forecasts nor their examples. Only that `of_plan` has the results.
+    The page `of_plug_in` has neither forecasts nor their examples. Only that `of_plan` has the results,
+    and only that `of_studies` the studies.
     """
     groups = {tag["name"]: {**tag, "resources": []} for tag in document["tags"]}
     own = "risk" if of_risk else "networks" if of_network else "results" if of_plan else None
@@ -38,6 +40,7 @@ def resources(
                 "dashboard",
                 "forecasts" if of_risk or of_plug_in or of_plan else None,
                 None if of_sums else "sums",
+                None if of_studies else "studies",
             ):
                 continue
             if tag == own:
@@ -56,7 +59,7 @@ def _resource(path: str, operation: Mapping[str, Any], known: Mapping[str, str])
     posts = "requestBody" in operation
     needs_more = (
         posts
-        or path.startswith("/v1/forecasts")
+        or path.startswith(("/v1/forecasts", "/v1/studies/"))
         or any(p["in"] == "query" and p["required"] for p in parameters)
     )
     example = json.dumps(content.get("example"), indent=1, ensure_ascii=False)

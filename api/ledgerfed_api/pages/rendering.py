@@ -20,10 +20,13 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 from ledgerfed.display.text import on_page
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.runtime.health.concerns import Concern
-from ledgerfed_api.access import is_at_home
-from ledgerfed_api.condition import concerns_of
+from ledgerfed.store.study_folders import is_study, study_name
+from ledgerfed_api.access import STUDY_PREFIX, base_of, is_at_home, may_read, route_path
+from ledgerfed_api.condition import OF_THE_NODE, concerns_of
 from ledgerfed_api.pages.contexts import Page
-from ledgerfed_api.problems import CATALOGUE
+from ledgerfed_api.pages.frame import frame_of
+from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
+from ledgerfed_api.study_directory import page_of
 from ledgerfed_api.view import Desk
 
 HEADERS: Final = {
@@ -36,15 +39,6 @@ HEADERS: Final = {
 }
 KINDS: Final = {".css": "text/css", ".js": "text/javascript", ".txt": "text/plain"}
 """The files under static/ that are served, by their ending."""
-_NO_FRAME: Final = {
-    "federation": "ledgerfed",
-    "contract": "",
-    "risk_of": None,
-    "hidden": False,
-    "trains": None,
-    "planned": False,
-    "forecasts": True,
-}
 
 
 class PageRoute(APIRoute):
@@ -59,7 +53,7 @@ class PageRoute(APIRoute):
                 return await handle(request)
             except LedgerFedError as error:
                 told = _with_its_reason(request, error)
-                if told.code in CATALOGUE and "text/html" in request.headers.get("accept", ""):
+                if _wants_page(request, told):
                     return await run_in_threadpool(_problem_page, request, told)
                 if told is error:
                     raise
@@ -71,24 +65,53 @@ class PageRoute(APIRoute):
 def rendered(
     request: Request, frame: Mapping[str, Any], template: str, context: Mapping[str, Any]
 ) -> Response:
-    """Return a page; `frame` is that of `Page.frame`."""
-    desk, at_home = request.app.state.desk, is_at_home(request)
+    """Return a page; `frame` is that of `Page.frame`, and `context` may replace any of its values."""
+    desk, at_home, base = request.app.state.desk, is_at_home(request), base_of(request.scope)
+    directory, studies = desk.settings.workspace, request.app.state.studies
+    is_reader, is_listed = may_read(request, directory), studies.are_listed()
+    is_study_of_many = is_listed and not frame["consortium"] and frame["contract"]
     around = {
         "at_home": at_home,
-        "own": at_home and (desk.settings.workspace / "member.json").exists(),
-        "path": request.url.path,
-        "stream": frame["contract"] and f"/v1/federations/{frame['contract']}/events",
-        "concerns": _concerns(desk, at_home=at_home),
+        "own": at_home and (directory / "member.json").exists(),
+        "base": base,
+        "path": route_path(request.scope),
+        "overview": base + ("/overview" if is_listed else "/"),
+        "listed": is_listed,
+        "study_option": "",
+        "reads_all_pages": is_reader,
+        "study_page": is_study_of_many and page_of(directory, frame["federation"]),
+        "stream": frame["contract"] and f"{base}/v1/federations/{frame['contract']}/events",
+        "banner": f"{base}/banner",
+        "concerns": banner_concerns(request, desk),
     }
-    body = _templates().get_template(template).render(**frame, **around, **context).encode()
+    if is_study(directory):  # this site's name for it may have a suffix
+        around |= {"federation": study_name(directory), "study_option": f" --study {study_name(directory)}"}
+    body = _templates().get_template(template).render({**frame, **around, **context}).encode()
     return _small(request, body, "text/html")
 
 
-def banner(request: Request, desk: Desk) -> Response:
+def banner(request: Request, desk: Desk, *, of_node: bool = False) -> Response:
     """Return what stands above every page."""
-    concerns = _concerns(desk, at_home=is_at_home(request))
+    concerns = banner_concerns(request, desk, of_node=of_node)
     body = _templates().get_template("banner.html").render(concerns=concerns).encode()
     return _small(request, body, "text/html")
+
+
+def banner_concerns(request: Request, desk: Desk, *, of_node: bool = False) -> tuple[Concern, ...]:
+    """Return a banner's concerns; those `of_node`, which hold up every study, are all that some keys get."""
+    try:
+        concerns = concerns_of(desk, at_home=is_at_home(request))
+    except StoreError as error:
+        return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
+    is_told = not of_node and may_read(request, desk.settings.workspace)
+    return tuple(one for one in concerns if is_told or one.kind in OF_THE_NODE)
+
+
+def refusal(request: Request, error: LedgerFedError) -> Response:
+    """Return an error of the catalogue: as a page for a browser, and as a problem document for a program."""
+    if _wants_page(request, error):
+        return _problem_page(request, error)
+    return problem(request, error.code, str(error))
 
 
 def static_file(request: Request, name: str) -> Response:
@@ -98,11 +121,10 @@ def static_file(request: Request, name: str) -> Response:
     return _small(request, _static(name), KINDS[PurePath(name).suffix], _packed_once)
 
 
-def _concerns(desk: Desk, *, at_home: bool) -> tuple[Concern, ...]:
-    try:
-        return concerns_of(desk, at_home=at_home)
-    except StoreError as error:
-        return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
+def _wants_page(request: Request, error: LedgerFedError) -> bool:
+    """Return whether an error is told in a page; a browser asks for a key only after the problem document."""
+    is_explained = error.code in CATALOGUE and not isinstance(error, KeyRequiredError)
+    return is_explained and "text/html" in request.headers.get("accept", "")
 
 
 def _with_its_reason(request: Request, error: LedgerFedError) -> LedgerFedError:
@@ -114,9 +136,11 @@ def _with_its_reason(request: Request, error: LedgerFedError) -> LedgerFedError:
 
 
 def _problem_page(request: Request, error: LedgerFedError) -> Response:
-    kind, frame = CATALOGUE[error.code], _NO_FRAME
-    with suppress(LedgerFedError), request.app.state.desk.newest() as view:  # may be the error
-        frame = Page(view).frame()
+    kind, frame = CATALOGUE[error.code], frame_of(None, "")
+    desk, is_of_a_study = request.app.state.desk, route_path(request.scope).startswith(STUDY_PREFIX)
+    if not is_of_a_study and may_read(request, desk.settings.workspace):
+        with suppress(LedgerFedError), desk.newest() as view:  # may be the error
+            frame = Page(view).frame()
     answer = rendered(request, frame, "problem.html", {"title": kind.title, "detail": str(error)})
     answer.status_code = kind.status
     return answer

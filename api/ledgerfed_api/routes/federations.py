@@ -12,6 +12,8 @@ from fastapi.responses import FileResponse, Response
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.studies.final_bundle import FINAL
+from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api import present
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
@@ -49,10 +51,14 @@ def get_bundle(desk: DeskOf, federation: FederationId) -> Response:
     """All that a third party needs to replay the federation offline: `ledgerfed audit verify BUNDLE`."""
     with desk.look(federation) as view:
         about = view.record.federation
-    bundles = sorted(desk.settings.workspace.glob("bundles/*.zip"), key=_age)
+    directory = desk.settings.workspace
+    bundles = sorted((*directory.glob("bundles/*.zip"), *directory.glob(FINAL)), key=_age)
     newest = next((path for path in reversed(bundles) if _is_about(path, about)), None)
     if newest is None:
-        raise NotFoundError(f"no audit bundle of {federation} was exported yet; run ledgerfed audit export")
+        command = "ledgerfed audit export" + (
+            f" --study {study_name(directory)}" if is_study(directory) else ""
+        )
+        raise NotFoundError(f"no audit bundle of {federation} was exported yet; run {command}")
     name = f"ledgerfed-{about.chain_id}-{to_hex(about.contract)}.zip"
     return FileResponse(newest, media_type=_ZIP, filename=name, headers={"Cache-Control": "no-cache"})
 

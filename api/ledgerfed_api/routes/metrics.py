@@ -25,8 +25,9 @@ from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.names import read_names
 from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed_api.access import may_read
-from ledgerfed_api.condition import concerns_of
-from ledgerfed_api.routes.parameters import DeskOf
+from ledgerfed_api.condition import OF_STUDIES, concerns_of
+from ledgerfed_api.routes.parameters import DeskOf, StudiesOf
+from ledgerfed_api.study_metrics import StudyMetrics
 from ledgerfed_api.view import Desk, View
 
 router = APIRouter(tags=["operation"])
@@ -36,7 +37,7 @@ _FORMAT = "text/plain; version=1.0.0; charset=utf-8"
 
 
 @router.get("/metrics", response_class=PlainTextResponse, summary="Metrics in the text format of Prometheus")
-def get_metrics(request: Request, desk: DeskOf) -> Response:
+def get_metrics(request: Request, desk: DeskOf, studies: StudiesOf) -> Response:
     """How each federation stands; docs/deployment/alerts.yaml says when that should wake somebody."""
     registry = CollectorRegistry(auto_describe=False)
     concerns = concerns_of(desk)
@@ -44,6 +45,7 @@ def get_metrics(request: Request, desk: DeskOf) -> Response:
     registry.register(_Federations(desk, balances, is_told=is_told))
     registry.register(_Concerns(desk, concerns, is_told=is_told))
     registry.register(_Machine(desk.settings.workspace))
+    registry.register(StudyMetrics(studies, request))
     return Response(generate_latest(registry), media_type=_FORMAT, headers={"Cache-Control": "no-store"})
 
 
@@ -83,6 +85,8 @@ class _Concerns(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield 1 or 0 for each kind of concern, and the times of the chain."""
         for kind, title in TITLES.items():
+            if kind in OF_STUDIES:  # `StudyMetrics` has these names, with a value for each study
+                continue
             name = f"ledgerfed_{kind.replace('-', '_')}"
             yield GaugeMetricFamily(name, f"1 while this holds: {title}", float(kind in self._kinds))
         failed = len(self._kinds[ROUNDS_ABORT].rounds) if ROUNDS_ABORT in self._kinds else 0

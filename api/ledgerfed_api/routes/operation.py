@@ -13,8 +13,9 @@ from ledgerfed_api.access import is_at_home, may_read
 from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.problems import CATALOGUE
 from ledgerfed_api.replies import JSON
-from ledgerfed_api.routes.parameters import DeskOf
-from ledgerfed_api.schemas import Check, Health, ProblemKind
+from ledgerfed_api.routes.parameters import DeskOf, StudiesOf
+from ledgerfed_api.schemas import Check, Health, NodeHealth, ProblemKind
+from ledgerfed_api.study_directory import ListedStudy, StudyDirectory
 from ledgerfed_api.view import Desk, View
 
 router = APIRouter(tags=["operation"])
@@ -41,22 +42,26 @@ def get_readiness(request: Request, desk: DeskOf) -> Response:
 
 @router.get(
     "/v1/node/health",
-    response_model=Health,
-    responses={206: {"model": Health, "description": "Ready, but behind the chain"}, 503: _NOT_READY},
+    response_model=NodeHealth,
+    responses={
+        206: {"model": NodeHealth, "description": "Ready, but behind the chain"},
+        503: _NOT_READY | {"model": NodeHealth},
+    },
     summary="Whether rounds can go on, and the index has caught up",
 )
-def get_node_health(request: Request, desk: DeskOf) -> Response:
+def get_node_health(request: Request, desk: DeskOf, studies: StudiesOf) -> Response:
     """200 caught up, 206 syncing, 503 failing.
 
     The checks node-stopped, chain-away, disk-full, quorum-missing, rules-missing and too-few-updates fail it.
     So do rounds-abort from the second round in a row, and terms-changed once the terms are in force.
     The checks members-sit-out, node-sits-out, data-unreadable and change-waits do not.
+    A study that is held up is listed under `studies`, and fails only /studies/NAME/v1/node/health.
     """
     own, concerns, syncing = _checks(request, desk)
-    checks = [*own, *concerns]
+    checks, of_studies = [*own, *concerns], _study_checks(request, studies)
     if not all(check.ok for check in checks):
-        return _health(503, "failing", checks)
-    return _health(206 if syncing else 200, "syncing" if syncing else "ready", checks)
+        return _health(503, "failing", checks, of_studies)
+    return _health(206 if syncing else 200, "syncing" if syncing else "ready", checks, of_studies)
 
 
 @router.get("/problems/{code}", response_model=ProblemKind, summary="What a problem code means")
@@ -87,10 +92,36 @@ def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], boo
     found = [
         Check(name=one.kind, ok=not one.stops, detail=one.what, remedy=one.remedy)
         if is_told
-        else Check(name=one.kind, ok=not one.stops, detail=TITLES[one.kind], remedy="See `ledgerfed status`.")
+        else Check(
+            name=one.kind,
+            ok=not one.stops,
+            detail=TITLES[one.kind],
+            remedy="See `ledgerfed status`.",
+        )
         for one in concerns
     ]
     return [Check(name="database", ok=True, detail="reachable"), *indexes], found, syncing
+
+
+def _study_checks(request: Request, studies: StudyDirectory) -> list[Check]:
+    """Return how many studies are held up, which everybody is told, and each one that may be read."""
+    if not studies.are_listed():
+        return []
+    try:
+        found = studies.everything(request)
+    except StoreError as error:
+        return [Check(name="studies", ok=False, detail=str(error))]
+    held = sum(study.is_held_up for study, _ in found)
+    remedy = "See `ledgerfed status`." if held else None
+    count = Check(name="studies", ok=not held, detail=f"{held} held up", remedy=remedy)
+    return [count, *(_study_check(study) for study, is_told in found if is_told)]
+
+
+def _study_check(study: ListedStudy) -> Check:
+    summary, worst = study.summary, next(iter(study.concerns), None)
+    detail = f"{summary.state}: {summary.detail if worst is None else worst.what}"
+    remedy = summary.waits and f"`{summary.waits}`" if worst is None else worst.remedy
+    return Check(name=f"study {summary.name}", ok=not study.is_held_up, detail=detail, remedy=remedy)
 
 
 def _index_check(view: View, trouble: str | None) -> Check:
@@ -103,6 +134,11 @@ def _index_check(view: View, trouble: str | None) -> Check:
     return Check(name=name, ok=True, detail=f"block {reached.number} of {reached.head}")
 
 
-def _health(status: int, word: str, checks: list[Check]) -> Response:
-    health = Health.model_validate({"status": word, "checks": checks})
+def _health(status: int, word: str, checks: list[Check], studies: list[Check] | None = None) -> Response:
+    said = {"status": word, "checks": checks}
+    health = (
+        Health.model_validate(said)
+        if studies is None
+        else NodeHealth.model_validate(said | {"studies": studies})
+    )
     return Response(health.model_dump_json(), status, {"Cache-Control": "no-store"}, JSON)

@@ -12,7 +12,7 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed_api.access import is_at_home, require_home, require_reader
+from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_json, models_json
 from ledgerfed_api.pages.contexts import Page
@@ -21,9 +21,10 @@ from ledgerfed_api.pages.reference import resources
 from ledgerfed_api.pages.rendering import HEADERS, KINDS, PageRoute, banner, rendered, static_file
 from ledgerfed_api.pages.risks import ranked_list
 from ledgerfed_api.pages.search import Search
+from ledgerfed_api.pages.studies import keyed_studies_page, signed_events, studies_page, study_page
 from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.replies import JSON
-from ledgerfed_api.routes.parameters import DeskOf, member_of
+from ledgerfed_api.routes.parameters import DeskOf, StudyName, member_of
 from ledgerfed_api.view import Desk
 
 router = APIRouter(route_class=PageRoute)
@@ -41,24 +42,44 @@ def _file(*kinds: str) -> dict[str, Any]:
     return {"tags": ["dashboard"], "response_class": Response, "responses": {200: {"content": content}}}
 
 
-@router.get("/", summary="Page: overview", **_PAGE)
+@router.get("/", summary="Page: the studies, or the overview", **_PAGE)
 def show_overview(request: Request, desk: DeskOf) -> Response:
+    """A consortium's studies, and what waits for this site; without further studies, the overview."""
+    directory = desk.settings.workspace
+    if request.app.state.studies.is_consortium() or not may_read(request, directory):
+        return studies_page(request, desk)
+    return show_own_overview(request, desk)
+
+
+@router.get("/overview", summary="Page: overview", **_PAGE)
+def show_own_overview(request: Request, desk: DeskOf) -> Response:
     """How the federation is, the round under way, what the last one decided, and its members."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
+        if page.frame()["consortium"]:
+            raise NotFoundError("a consortium has no rounds; each of its studies has an overview")
         return _rendered(request, page, "overview.html", page.overview(at_home=is_at_home(request)))
+
+
+@router.get("/studies/{name:path}", summary="Page: a study", **_PAGE)
+def show_study(request: Request, desk: DeskOf, name: StudyName) -> Response:
+    """Who has proposed and approved what, and when; what leaves the site; and what waits for it.
+
+    If this site is in the study, all other pages and resources are below this path.
+    """
+    return study_page(request, desk, name.removesuffix("/")) if name else keyed_studies_page(request, desk)
 
 
 @router.get("/history", summary="Page: verdicts, reputation and error over time", **_PAGE)
 def show_history(request: Request, desk: DeskOf, before: Before = None) -> Response:
     """Members and rounds as a heat map of verdicts, with charts of the same rounds."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "history.html", page.history(before))
 
 
 @router.get("/peers", summary="Page: the peer graph", **_PAGE)
 def show_peers(request: Request, desk: DeskOf) -> Response:
     """Whom the node here hears, directly or not; where members listen is shown only on its machine."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "peers.html", page.peers())
 
 
@@ -69,21 +90,25 @@ def show_search(
     q: Annotated[str, Query(max_length=200, description="A round, a name, or a hash or its beginning")] = "",
 ) -> Response:
     """Rounds, members, and the hashes of models, manifests, updates, transactions and addresses."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         found = Search(page.view, page.name, q).answer()
         return _rendered(request, page, "search.html", {"q": q.strip(), **found})
 
 
 @router.get("/banner", summary="The warnings above every page", **_PAGE)
-def show_banner(request: Request, desk: DeskOf) -> Response:
+def show_banner(
+    request: Request,
+    desk: DeskOf,
+    of_node: Annotated[bool, Query(description="Only what holds up every study")] = False,
+) -> Response:
     """What holds the federation up, or waits for somebody; empty if nothing does. Open pages poll it."""
-    return banner(request, desk)
+    return banner(request, desk, of_node=of_node)
 
 
 @router.get("/rounds", summary="Page: all rounds", **_PAGE)
 def show_rounds(request: Request, desk: DeskOf, before: Before = None) -> Response:
     """All rounds, newest first."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "rounds.html", page.rounds(before))
 
 
@@ -92,7 +117,7 @@ def show_round(
     request: Request, desk: DeskOf, number: Annotated[str, Path(examples=["1"], json_schema_extra=_ROUND)]
 ) -> Response:
     """Who was heard in a round, who was refused and why, who signed, and what it cost."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(
             request, page, "round.html", page.round(page.view.round(number), request.app.state.observe)
         )
@@ -101,7 +126,7 @@ def show_round(
 @router.get("/members/{node}", summary="Page: a member", **_PAGE)
 def show_member(request: Request, desk: DeskOf, node: str) -> Response:
     """How a member fared."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "member.html", page.member(member_of(page.view, node)))
 
 
@@ -119,8 +144,9 @@ def show_trail(
     if of_round and (not of_round.isdecimal() or len(of_round) > 9):
         raise InvalidValueError(f"a round is a number, got {of_round!r}")
     number = int(of_round) if of_round else None
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         context = page.trail(kind or None, number, None if after is None else event_place(after))
+        context["signed"] = signed_events(request, desk) if not (kind or of_round or after) else []
         context["reports"] = _writes_reports(request) is not None
         return _rendered(request, page, "trail.html", context)
 
@@ -148,7 +174,7 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
 
     require_home(request, "forecasts")
     refuse_plug_in_at(desk)
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "forecasts.html", newest(desk.settings.workspace))
 
 
@@ -196,7 +222,7 @@ def show_model(
 
     A network: its tensors, rule and shards, and what an audit covers.
     """
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         if page.view.network is not None:
             return _rendered(request, page, "network.html", page.network(page.view.round(of_round)))
         return _rendered(request, page, "model.html", page.model(page.view.round(of_round)))
@@ -205,14 +231,14 @@ def show_model(
 @router.get("/results", summary="Page: the results of a plan", **_PAGE)
 def show_results(request: Request, desk: DeskOf) -> Response:
     """Table 1, survival curves and forest plots, with links to CSV; members' sizes, and who is awaited."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "results.html", page.results())
 
 
 @router.get("/sums", summary="Page: secure sums", **_PAGE)
 def show_sums(request: Request, desk: DeskOf, before: Before = None) -> Response:
     """What is hidden, the privacy budget, and each sum's batch, roster, holders and proven faults."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         return _rendered(request, page, "sums.html", page.sums(before))
 
 
@@ -233,7 +259,7 @@ def show_risks(
     context = ranked_list(
         request.app.state.risks, search.strip(), start, everybody=everybody, of_round=of_round
     )
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         answer = _rendered(request, page, "risks.html", context)
     answer.headers["Cache-Control"] = "no-store"
     return answer
@@ -242,7 +268,7 @@ def show_risks(
 @router.get("/docs", summary="Page: this description", **_PAGE)
 def show_docs(request: Request, desk: DeskOf) -> Response:
     """Swagger UI, from this server alone; without scripts, a list of the resources."""
-    with _page(desk) as page:
+    with _page(request, desk) as page:
         groups = resources(
             request.app.openapi(),
             page.known(),
@@ -251,6 +277,7 @@ def show_docs(request: Request, desk: DeskOf) -> Response:
             of_network=page.view.network is not None,
             of_plug_in=page.view.plug_in is not None,
             of_plan=page.view.has_plan,
+            of_studies=request.app.state.studies.are_listed(),
         )
         return _rendered(request, page, "docs.html", {"groups": groups, "known": json.dumps(page.known())})
 
@@ -267,9 +294,9 @@ def _writes_reports(request: Request) -> Callable[[str], bytes] | None:
 
 
 @contextmanager
-def _page(desk: Desk) -> Iterator[Page]:
+def _page(request: Request, desk: Desk) -> Iterator[Page]:
     with desk.newest() as view:
-        yield Page(view)
+        yield Page(view, base_of(request.scope))
 
 
 def _rendered(request: Request, page: Page, template: str, context: dict[str, Any]) -> Response:

@@ -9,6 +9,7 @@ from fastapi import Depends, Path, Query, Request
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed_api.study_directory import StudyDirectory
 from ledgerfed_api.view import Desk, View
 
 _ADDRESS = re.compile("0x[0-9a-fA-F]{40}")
@@ -19,7 +20,12 @@ def _desk(request: Request) -> Desk:
     return cast(Desk, request.app.state.desk)
 
 
+def _studies(request: Request) -> StudyDirectory:
+    return cast(StudyDirectory, request.app.state.studies)
+
+
 DeskOf = Annotated[Desk, Depends(_desk)]
+StudiesOf = Annotated[StudyDirectory, Depends(_studies)]
 FederationId = Annotated[
     str,
     Path(
@@ -44,6 +50,9 @@ NodeId = Annotated[
         description="Registry index of a node, its name, or a key that it had",
         examples=["3"],
     ),
+]
+StudyName = Annotated[
+    str, Path(max_length=512, description="The study, as /v1/studies names it", examples=["table1"])
 ]
 RoundQuery = Annotated[
     str,

@@ -24,6 +24,12 @@ class ChainSource:
         """Whether it is an embedded chain, which loses its last blocks when it is moved or restored."""
         return read_place(self._directory) is not None or (self._directory / OWN_CHAIN).exists()
 
+    def of_study(self, file: FederationFile) -> ChainSource:
+        """Return the same chain as the source of another contract."""
+        other = ChainSource(self._directory, file, self.url, fixed=self._fixed)
+        other._remembered = self._remembered
+        return other
+
     def ledger(self) -> LedgerGateway:
         """Return the connection, a new one if the chain has moved; raises as `workspace.connect`."""
         remembered = self._remembered if self._fixed else remembered_chain(self._directory)

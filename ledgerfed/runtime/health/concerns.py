@@ -110,16 +110,19 @@ def concerns_in(
     standing: LedgerSummary | None = None,
     *,
     at_home: bool = True,
+    with_studies: bool = True,
 ) -> tuple[Concern, ...]:
     """Return the concerns of a directory now, the worst first.
 
     `chain` and `standing` are what a server knows by itself, besides what the node has noted down. Why the
-    member sits out concerns its data, so it is told only `at_home`.
+    member sits out concerns its data, so it is told only `at_home`. A node's directory `with_studies` also
+    has the worst concern of each study.
     """
     if is_study(home):
         found = _of_study(home, chain, standing, at_home=at_home)
     else:
-        found = (*_of_contract(home, chain, standing, at_home=at_home), *_of_studies(home, at_home=at_home))
+        found = _of_contract(home, chain, standing, at_home=at_home)
+        found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
         found += tuple(_for_reader(one, at_home) for one in _of_policy(home))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from ledgerfed.errors import LedgerFedError
+from ledgerfed.errors import ChainUnreachableError, LedgerFedError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import DEMO_CHAIN_IDS
 from ledgerfed.membership.federation_file import FederationFile
@@ -21,6 +21,7 @@ from ledgerfed.runtime.storage.directory import KEY
 from ledgerfed.runtime.storage.workspace import chain_of, connect
 from ledgerfed.store import Store
 from ledgerfed.store.chain_log import find_federation
+from ledgerfed.store.study_folders import consortium_home
 
 RETRY_SECONDS: Final = 2.0
 END_SECONDS: Final = 10.0
@@ -32,12 +33,20 @@ class Indexing:
 
     def __init__(self, store: Store, file: FederationFile, source: ChainSource, finality: Finality) -> None:
         self._store, self._file, self.source, self._finality = store, file, source, finality
+        self._home = consortium_home(store.directory)
         chain = file.federation.chain_id
-        on_demand = chain in DEMO_CHAIN_IDS and not (store.directory / KEY).exists()  # a demo, a simulation
+        on_demand = chain in DEMO_CHAIN_IDS and not (self._home / KEY).exists()  # a demo, a simulation
         self.watch = ChainWatch(source.url or None, is_embedded=chain in BLOCK_SECONDS, on_demand=on_demand)
         self._began = time.time()
         self._caught_up = threading.Event()
         self._observer: Observer | None = None
+
+    def of_study(self, store: Store, file: FederationFile) -> Indexing:
+        """Return the indexer of a study's folder, which reads the same chain in the same way."""
+        found = Indexing(store, file, self.source.of_study(file), self._finality)
+        if (seen := self.watch.sight()).is_away and seen.error:
+            found.watch.failed(ChainUnreachableError(seen.error))
+        return found
 
     def connect(self) -> Observer:
         """Return the observer, once it is connected; raises what is wrong with the chain."""
@@ -128,7 +137,7 @@ class Indexing:
 
     def _index_copy(self) -> None:
         try:
-            with chain_of(self._store.directory, None, or_copy=True) as url:
+            with chain_of(self._home, None, or_copy=True) as url:
                 self._observer_of(connect(url, self._file)).advance()
         except LedgerFedError as error:
             _log.warning("this member's copy of the chain was not indexed: %s", error)

@@ -5,7 +5,8 @@ const shade = () => document.documentElement.classList.toggle("dark-mode", dark.
 dark.addEventListener("change", shade);
 shade();
 
-const spec = await (await fetch("/openapi.json")).json();
+// Under a study's path, the description names that path as its server.
+const spec = await (await fetch("openapi.json")).json();
 for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
   for (const parameter of operation.parameters ?? []) {
     const example = known[parameter.name] ?? parameter.schema.examples?.[0];

@@ -36,7 +36,7 @@ function morphChildren(old, fresh) {
 let answered = new Date();
 async function watch() {
   try {
-    const answer = await fetch("/banner", { signal: AbortSignal.timeout(ANSWER_MS) });
+    const answer = await fetch(document.body.dataset.banner, { signal: AbortSignal.timeout(ANSWER_MS) });
     if (!answer.ok) throw new Error(`status ${answer.status}`);
     morphChildren(banner, parsed(await answer.text()).body);
     answered = new Date();

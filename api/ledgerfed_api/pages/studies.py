@@ -1,0 +1,149 @@
+"""The pages of a consortium: its studies, and each study's own. They need no study's index.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from pathlib import Path
+from typing import Any, Final
+
+from fastapi import Request
+from fastapi.responses import Response
+
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.member_record import FILE as MEMBER_FILE
+from ledgerfed.runtime.studies.overview import Part
+from ledgerfed.store.study_folders import consortium_home, is_study
+from ledgerfed_api.access import is_at_home, may_read, reader_scope
+from ledgerfed_api.pages.frame import frame_of
+from ledgerfed_api.pages.rendering import banner_concerns, rendered
+from ledgerfed_api.present_studies import study_disclosure, study_events, study_item
+from ledgerfed_api.problems import KeyRequiredError
+from ledgerfed_api.study_directory import STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
+from ledgerfed_api.study_schemas import StudyEvent
+from ledgerfed_api.view import Desk
+
+_USUAL_DIRECTORY: Final = "ledgerfed-node"
+_GOOD: Final = ("running", "finished")
+_PENDING: Final = ("proposed", "starting", "stopped", "leaving")
+
+
+def studies_page(request: Request, desk: Desk) -> Response:
+    """Return the page of all studies that a request may read."""
+    studies: StudyDirectory = request.app.state.studies
+    home, frame = desk.settings.workspace, frame_of(None, "")
+    cards = [_card(request, study) for study in studies.readable(request)]
+    is_stranger = reader_scope(request, home) is None
+    members: list[str] = []
+    if may_read(request, home):
+        file = require_founded(home)
+        whole, members = frame_of(file.config, to_hex(file.federation.contract)), [*file.places]
+        frame = whole if whole["consortium"] else frame | {"federation": whole["federation"]}
+    context = {
+        "cards": cards[::-1],
+        "waiting": [card for card in cards if card["item"].waits],
+        "members": members,
+        "is_stranger": is_stranger,
+        "proposing": _command("ledgerfed study propose NAME TABLE --purpose TEXT", request, home),
+    }
+    return rendered(request, frame, "studies.html", _of_the_node(request, desk, frame) | context)
+
+
+def keyed_studies_page(request: Request, desk: Desk) -> Response:
+    """Return the same page; a stranger's browser asks for a key first, also where `/` needs none."""
+    if reader_scope(request, desk.settings.workspace) is None:
+        raise KeyRequiredError(STUDIES_ARE_PRIVATE)
+    return studies_page(request, desk)
+
+
+def study_page(request: Request, desk: Desk, name: str) -> Response:
+    """Return a study's page, with the links to its other pages if this site is in it."""
+    studies: StudyDirectory = request.app.state.studies
+    study = studies.named(request, name)
+    card, before = _card(request, study), study.summary.predecessor
+    frame = frame_of(study.config, (study.config and study.summary.contract) or "") | {"federation": name}
+    earlier = (
+        next((one for one in studies.readable(request) if one.summary.name == before), None)
+        if before
+        else None
+    )
+    context = {
+        **_of_the_node(request, desk, frame),
+        "card": card,
+        "signed": study_events(study.record, studies.names_by_address()),
+        "disclosure": study_disclosure(study.record),
+        "predecessor_page": earlier and earlier.page,
+        "reports": is_at_home(request) and request.app.state.report is not None,
+        "study_page": study.page,
+        "study_shown": True,
+        "base": study.base or "",
+        "overview": f"{study.base}/overview",
+        "own": card["own"],
+        "reads_all_pages": study.base is not None,
+    }
+    return rendered(request, frame, "study.html", context)
+
+
+def signed_events(request: Request, desk: Desk) -> list[StudyEvent]:
+    """Return the signed documents of the study whose folder is served; none for another directory."""
+    if not is_study(desk.settings.workspace):
+        return []
+    studies: StudyDirectory = request.app.state.studies
+    names = studies.names_by_address()
+    return [event for study in studies.readable(request) for event in study_events(study.record, names)]
+
+
+def _of_the_node(request: Request, desk: Desk, frame: dict[str, Any]) -> dict[str, Any]:
+    """Return the banner of a page that shows a study's own concerns with that study."""
+    if frame["consortium"]:
+        return {}
+    concerns = banner_concerns(request, desk, of_node=True)
+    return {"concerns": concerns, "banner": "/banner?of_node=true", "stream": ""}
+
+
+def _card(request: Request, study: ListedStudy) -> dict[str, Any]:
+    summary, item = study.summary, study_item(study)
+    home, own = (
+        consortium_home(summary.folder),
+        is_at_home(request) and (summary.folder / MEMBER_FILE).exists(),
+    )
+    replies = ("approve {} TABLE", "decline {} --reason TEXT") if summary.part is Part.ASKED else ()
+    tone = "good" if summary.state in _GOOD else "wait" if summary.state in _PENDING else "none"
+    return {
+        "item": item,
+        "own": own,
+        "tone": "bad" if study.is_held_up else tone,
+        "concerns": study.concerns,
+        "command": item.waits and _command(item.waits, request, home),
+        "replies": [
+            _command(f"ledgerfed study {one.format(summary.name)}", request, home) for one in replies
+        ],
+        "results": _result_pages(study, own=own),
+    }
+
+
+def _result_pages(study: ListedStudy, *, own: bool) -> list[tuple[str, str]]:
+    """Return path and label of the pages with a study's results; `own`: the member's predictions, too."""
+    if study.base is None:
+        return []
+    frame = frame_of(study.config, "")
+    pages = (
+        ("/results", "Results", frame["planned"]),
+        ("/risks", "My risk list", own and frame["risk_of"]),
+        ("/forecasts", "My forecasts", own and frame["forecasts"]),
+        ("/model", "Model", frame["risk_of"] or frame["trains"]),
+        ("/overview", "Overview", True),
+        ("/trail", "Audit trail", True),
+    )
+    return [(study.base + path, label) for path, label, is_there in pages if is_there]
+
+
+def _command(words: str, request: Request, home: Path) -> str:
+    """Return a command as it can be pasted; only the member is told where its directory is."""
+    whole = Path(os.path.abspath(home))
+    needs_place = whole.name != _USUAL_DIRECTORY and is_at_home(request)
+    return f"{words} --dir {shlex.quote(str(whole))}" if needs_place else words

@@ -1,0 +1,154 @@
+"""From a consortium's studies to the schemas of the API.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from urllib.parse import quote
+
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.protocol.charter import Answer, Stance
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.task import RISK
+from ledgerfed.runtime.studies.disclosing import disclosure_of
+from ledgerfed_api.pages.frame import has_forecasts
+from ledgerfed_api.schemas import Check
+from ledgerfed_api.study_directory import ListedStudy
+from ledgerfed_api.study_schemas import (
+    DisclosureSection,
+    EventKind,
+    StudyAnswer,
+    StudyEvent,
+    StudyItem,
+    StudyLinks,
+)
+
+
+def study_item(study: ListedStudy) -> StudyItem:
+    """Return a study as lists have it."""
+    summary = study.summary
+    answers = [
+        StudyAnswer(
+            member=one.member,
+            part=one.part,
+            time=None if one.time is None else _time(one.time),
+            reason=one.reason,
+            least=one.least,
+            votes_to_close=one.votes_to_close,
+        )
+        for one in summary.answers
+    ]
+    return StudyItem(
+        name=summary.name,
+        is_root=summary.is_root,
+        purpose=summary.purpose,
+        task=summary.task,
+        privacy=summary.privacy,
+        state=summary.state,
+        detail=summary.detail,
+        part=summary.part,
+        waits=summary.waits,
+        concerns=[Check(name=c.kind, ok=not c.stops, detail=c.what, remedy=c.remedy) for c in study.concerns],
+        proposer=summary.proposer,
+        proposed_at=None if summary.proposed_at is None else _time(summary.proposed_at),
+        deadline=None if summary.deadline is None else _time(summary.deadline),
+        least=summary.least,
+        predecessor=summary.predecessor,
+        members=[*summary.members],
+        answers=answers,
+        contract=summary.contract,
+        last_round=summary.last_round,
+        links=_links(study),
+    )
+
+
+def study_events(record: StudyRecord | None, names: Mapping[bytes, str]) -> list[StudyEvent]:
+    """Return a study's signed documents: the proposal, then the others by their signers' clocks."""
+    if record is None:
+        return []
+    proposal, charter = record.proposal, record.charter
+    chartered = set() if charter is None else {proposal.hash(), *(a.answer.hash() for a in charter.approvals)}
+
+    def name(address: bytes) -> str:
+        return names.get(address, to_hex(address))
+
+    def event(
+        kind: EventKind, author: bytes, time: int, digest: bytes, did: str, why: str = ""
+    ) -> StudyEvent:
+        return StudyEvent(
+            time=_time(time),
+            kind=kind,
+            member=name(author),
+            address=to_hex(author),
+            reason=why,
+            words=f"{name(author)} {did}.",
+            document=to_hex(digest),
+            in_charter=digest in chartered,
+        )
+
+    did = f"proposed the study to {', '.join(map(name, proposal.invited[1:]))}"
+    events = [event("propose", proposal.author, proposal.time, proposal.hash(), did)]
+    answers = [signed.answer for signed in record.answers]
+    answers.sort(key=lambda one: (one.time, proposal.invited.index(one.author), one.number))
+    events += [event(a.stance.value, a.author, a.time, a.hash(), _deed(record, a), a.reason) for a in answers]
+    if record.start is not None:
+        start, did = record.start.start, f"started the study with {', '.join(map(name, record.founders))}"
+        started = event("start", proposal.author, start.time, start.hash(), did)
+        before = [k for k, one in enumerate(events) if one.in_charter or one.time <= started.time]
+        events.insert(before[-1] + 1, started)  # after its approvals, whatever the signers' clocks say
+    return events
+
+
+def study_disclosure(record: StudyRecord | None) -> list[DisclosureSection]:
+    """Return what leaves a site that is in a study; it has nothing of this site's data or other studies."""
+    sections = () if record is None else disclosure_of(record).sections()
+    return [DisclosureSection(key=one.key, title=one.title, lines=[*one.lines]) for one in sections]
+
+
+def _deed(record: StudyRecord, answer: Answer) -> str:
+    match answer.stance:
+        case Stance.APPROVE:
+            return "approved"
+        case Stance.DECLINE:
+            return "declined"
+        case Stance.LEAVE:
+            return "left the study"
+        case Stance.CLOSE:
+            return "withdrew the proposal" if record.start is None else "voted to close the study"
+
+
+def _links(study: ListedStudy) -> StudyLinks:
+    base, config = study.base, study.config
+    own, federation = (
+        f"/v1/studies/{quote(study.summary.name, safe='')}",
+        f"{base}/v1/federations/{study.summary.contract}",
+    )
+    if base is None or config is None:
+        absent = dict.fromkeys(("base", "federation", "results", "trail", "bundle", "report"))
+        return StudyLinks(study=own, page=study.page, **absent)
+    return StudyLinks(
+        study=own,
+        page=study.page,
+        base=base,
+        federation=federation,
+        results=_results(config, base, federation),
+        trail=f"{federation}/audit/trail",
+        bundle=f"{federation}/bundle",
+        report=f"{base}/report.pdf",
+    )
+
+
+def _results(config: FederationConfig, base: str, federation: str) -> str:
+    if config.plan is not None:
+        return f"{federation}/results"
+    if config.task_name == RISK:
+        return f"{base}/v1/risks"
+    return f"{base}/v1/forecasts" if has_forecasts(config) else f"{federation}/rounds/latest/model"
+
+
+def _time(timestamp: int) -> str:
+    return datetime.fromtimestamp(timestamp, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

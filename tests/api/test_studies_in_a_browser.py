@@ -1,0 +1,105 @@
+"""A consortium's pages in a real browser, on a desk and on a phone; the rounds are simulated."""
+
+import pytest
+from support import risk_walk, shown_studies
+from support.api_server import online
+from support.browser import browsing
+from support.served_studies import HERE, LONG, MARKUP, TABLES, on_paper, propose, propose_table_one, start
+from support.waiting import until
+
+from ledgerfed.protocol.charter import Stance
+from ledgerfed.runtime.studies.answering import answer_study
+from ledgerfed.store import open_store
+
+pytestmark = pytest.mark.slow
+PAGES = {
+    "studies": "/",
+    "study": "/studies/table1",
+    "proposal": "/studies/visits",
+    "hostile": "/studies/hostile",
+    "results": "/studies/table1/results",
+    "trail": "/studies/table1/trail",
+    "overview": "/studies/sepsis/overview",
+    "model": "/studies/sepsis/model",
+    "risks": "/studies/sepsis/risks",
+    "refusal": "/studies/hostile/rounds",
+}
+BEYOND_THE_SCREEN = """
+return [...document.querySelectorAll(".stacked tbody *, .facts *, .command *, article *")]
+  .filter(part => part.getBoundingClientRect().right > innerWidth).map(part => part.outerHTML)
+"""
+SMALLEST_LETTERS = """
+return Math.min(...[...document.querySelectorAll("svg.plot text")].map(text =>
+  parseFloat(getComputedStyle(text).fontSize) * text.ownerSVGElement.getScreenCTM().a))
+"""
+
+
+def with_table_one(folder):
+    shown_studies.index(walk := shown_studies.finished_walk(), folder)
+    return walk
+
+
+def with_risks(folder):
+    with open_store(folder) as store:
+        risk_walk.index(walk := risk_walk.converged_walk(), store)
+    return walk
+
+
+@pytest.fixture(scope="module")
+def served(tmp_path_factory):
+    sites = on_paper(tmp_path_factory.mktemp("sites"), ("north", "south", "east", "west", "coast"))
+    table = propose_table_one(sites)
+    for name in (HERE, "east", "west"):
+        sites.approve(name, "table1", table)
+    answer_study(sites.home("coast"), "table1", Stance.DECLINE, "Our ethics board meets in May.")
+    start(sites, "table1", with_table_one)
+    propose(sites, "sepsis", approvers=(HERE, "east", "west"), purpose="To predict death within 30 days.")
+    start(sites, "sepsis", with_risks)
+    propose(sites, "hostile", purpose=f"{MARKUP} {LONG}")
+    answer_study(sites.home(HERE), "hostile", Stance.DECLINE, f"{MARKUP} {LONG}")
+    propose(sites, "visits", proposer="east", approvers=("west",), purpose="To plan next week's shifts.")
+    sites.share()
+    with online(sites.home(HERE)) as url:
+        yield sites, url
+
+
+@pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
+def test_every_page_fits_the_screen_can_be_read_and_runs_nobodys_text(served, tmp_path, dark):
+    _, url = served
+    with browsing(tmp_path, dark=dark) as browser:
+        for width in (375,) if dark else (1280, 375):
+            browser.show_as_wide_as(width)
+            for name, path in PAGES.items():
+                browser.get(url + path)
+                browser.save_full_page_screenshot(str(tmp_path / f"{name}-{width}.png"))
+                assert browser.execute_script("return document.documentElement.scrollWidth") <= width, name
+                assert browser.execute_script(BEYOND_THE_SCREEN) == [], name
+                assert browser.find_elements("css selector", "body :is(script, img)") == []
+                if name == "model":
+                    assert browser.execute_script(SMALLEST_LETTERS) >= 9
+                if width == 375 and name not in ("model", "results", "overview"):
+                    assert browser.obstacles() == [], name
+        assert browser.errors(url) == []
+
+
+def test_an_answer_changes_the_open_page_and_a_studys_pages_ask_that_study(served, tmp_path):
+    sites, url = served
+    with browsing(tmp_path) as browser:
+        browser.get(url)
+
+        def text(selector):
+            return browser.execute_script("return document.querySelector(arguments[0])?.innerText", selector)
+
+        assert "ledgerfed study show visits" in text("#waiting")
+        sites.approve(HERE, "visits", TABLES / "north.csv")
+        until(lambda: "No study waits" in text("#waiting"))
+        browser.find_element("css selector", "#study-sepsis").find_element("link text", "Overview").click()
+        browser.find_element("css selector", "#last a").click()
+        until(lambda: browser.find_element("css selector", "#check form").is_displayed())
+        browser.find_element("css selector", "#check button").click()
+        until(lambda: text("#check output").startswith("Yes."))
+        until(lambda: text("#stream") == "live")
+        browser.get(f"{url}/studies/sepsis/docs")
+        (server,) = until(lambda: browser.find_elements("css selector", ".servers select"), seconds=60)
+        assert server.get_attribute("value") == "/studies/sepsis"
+        assert browser.errors(url) == []
