@@ -173,7 +173,8 @@ def _authorities_in(path: Path) -> bytes:
     try:
         with path.open("rb") as file:
             data = file.read(_MAX_AUTHORITIES_BYTES)
-        found = b"\n".join(_CERTIFICATE.findall(data)).decode() or ssl.DER_cert_to_PEM_cert(data)
+        text = b"\n".join(data.replace(b"\0", b"").splitlines())  # Windows may save it as UTF-16
+        found = b"\n".join(_CERTIFICATE.findall(text)).decode() or ssl.DER_cert_to_PEM_cert(data)
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=found)
     except OSError as error:
         reason = "it holds no certificate" if isinstance(error, ssl.SSLError) else error.strerror

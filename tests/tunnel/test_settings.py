@@ -5,17 +5,22 @@ import re
 from dataclasses import replace
 
 import pytest
+from support.authorities import Authority
 from support.consortium import on_paper
 from support.node_processes import called
 
 from ledgerfed.commands.functions import init
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, StoreError
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
-from ledgerfed.membership.invitation import Invitation
+from ledgerfed.membership.invitation import Invitation, token_of
+from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.network import Peer
+from ledgerfed.protocol.hashing import keccak
 from ledgerfed.runtime.chain.move import chain_address
 from ledgerfed.runtime.own_port import PortOptions, as_founded, remember_options, usual_address
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.store.port_note import PortNote, read_port_note, write_port_note
 
 CLIENT = """
@@ -137,3 +142,31 @@ def test_a_damaged_note_is_named(tmp_path, text):
     (tmp_path / "port.json").write_text(text)
     with pytest.raises((StoreError, NewerVersionError), match=r"port\.json"):
         read_port_note(tmp_path)
+
+
+def test_a_chain_is_not_moved_to_an_address_that_nobody_can_dial(tmp_path):
+    with pytest.raises(InvalidValueError, match="is no address at which others can dial"):
+        chain_address(tmp_path, None, "wss://0.0.0.0:443")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_an_authority_may_be_saved_as_windows_does(tmp_path, encoding):
+    pem = Authority(tmp_path, "company").file.read_text()
+    (tmp_path / "saved.cer").write_text(f"Bag Attributes\n{pem}", encoding, newline="\r\n")
+    remember_options(tmp_path, PortOptions(outer_ca=str(tmp_path / "saved.cer")))
+    assert (tmp_path / "outer-ca.pem").read_text() == pem
+
+
+@pytest.mark.threat("G3")
+def test_the_invitation_of_a_member_that_has_left_opens_no_port(written, tmp_path):
+    home = on_paper(tmp_path).home("north")
+    file, book = require_founded(home), GuestBook(home)
+    guests = {
+        "new": Guest(b"n" * 16),
+        "south": Guest(b"s" * 16, file.members[1], approved=True, arrived=True),
+        "gone": Guest(b"g" * 16, Peer(b"\x09" * 20), approved=True, arrived=True),
+    }
+    for name, guest in guests.items():
+        book.change(name, lambda _, guest=guest: guest)
+    host = Host(own_signer(home), book, written().decisions, "", lambda: file)
+    assert host.token_hashes() == {keccak(token_of(guests[name].secret)) for name in ("new", "south")}

@@ -217,7 +217,7 @@ def _knows_another_way(home: Path, file: FederationFile, host: bytes) -> bool:
 def chain_address(home: Path, node_url: str | None, listen: str) -> str:
     """Return where a member serves the chain after a move: `listen`, its node's one port, or next to it."""
     if is_one_port(address := listen or node_url):
-        return peer_url(address or "")
+        return _reachable(address or "")
     if not listen:
         if node_url is None:
             raise ConfigurationError(
