@@ -118,7 +118,7 @@ def test_relay_door_chain_and_readers_use_one_port_each_and_a_removed_member_los
     nodes["serve"].end()
 
     done("north", "remove east")
-    until(lambda: nodes["east"].process.poll() is not None, nodes["east"].last_words)
+    nodes.hear("east", "chain away", "it is not a member's there")
     chain = Path("east/chain.url").read_text().strip()
     assert "it is not a member's there" in ended("east", f"audit export -o east.zip --rpc {chain}").stderr
     assert "no such invitation" in ended("again", f"{invitations['east']} --data east.csv").stderr
