@@ -129,13 +129,14 @@ def test_erasing_leaves_the_signed_documents_the_copy_and_all_that_is_not_the_st
     (outside := tmp_path / "scans").mkdir()
     (outside / "one.png").write_text("mine")
     (north.folder / "scans").symlink_to(outside)
-    (north.home / "patients").mkdir()
-    (north.home / "patients" / "visits.json").write_text("{}")
+    spent = {path: path.read_bytes() for path in (north.home / "patients").glob("*.json")}
+    assert spent
     leave(north)
     before = {path for path in tmp_path.rglob("*") if north.folder not in path.parents}
     done = north.close(erase=True, output=tmp_path / "final.zip")
     assert names_in(north.folder) == KEPT
     assert before <= {*tmp_path.rglob("*")}
+    assert {path: path.read_bytes() for path in spent} == spent
     assert verify_bundle(tmp_path / "final.zip").passed
     said = "\n".join(done.lines())
     assert f"the final bundle is kept only as {tmp_path / 'final.zip'}" in said
@@ -171,7 +172,7 @@ def test_an_erasure_that_was_interrupted_runs_nothing_and_can_be_finished(north,
     assert names_in(north.folder) == KEPT
 
 
-@pytest.mark.parametrize("user", ["visits", "other"])
+@pytest.mark.parametrize("user", ["visits", pytest.param("other", marks=pytest.mark.slow)])
 def test_a_members_own_table_in_the_folder_stops_the_erasure_before_any_vote(north, user):
     table = Path(shutil.copy(TABLES / "north.csv", north.folder / "mine.csv"))
     if user == "other":
@@ -185,6 +186,7 @@ def test_a_members_own_table_in_the_folder_stops_the_erasure_before_any_vote(nor
     assert not north.sites.record("north", "visits").closers
 
 
+@pytest.mark.slow
 def test_a_copy_goes_neither_into_a_study_nor_over_a_file_of_the_node(north):
     leave(north)
     for output in (
@@ -198,6 +200,7 @@ def test_a_copy_goes_neither_into_a_study_nor_over_a_file_of_the_node(north):
     assert is_whole(north.folder)
 
 
+@pytest.mark.slow
 def test_an_export_from_a_studys_folder_spares_the_consortiums_key(north):
     with pytest.raises(AssertionError, match="choose another file"):
         north.sites.done("north", "audit", "export", "--study", "visits", "-o", north.home / "key.json")
@@ -216,6 +219,7 @@ def test_without_a_bundle_that_verifies_nothing_is_copied_or_erased(north, tmp_p
     assert not asked["output"].exists()
 
 
+@pytest.mark.slow
 def test_the_final_bundle_follows_a_later_history_and_never_an_earlier_one(north, walk):
     leave(north)
     whole, early = north.told, (StudyWalk().history(), 1)
@@ -233,6 +237,7 @@ def test_the_final_bundle_follows_a_later_history_and_never_an_earlier_one(north
     assert verify_bundle(north.close().bundle).passed
 
 
+@pytest.mark.slow
 def test_before_the_start_a_proposer_withdraws_and_who_has_declined_forgets_its_files(sites):
     sites.propose("south", "visits", TABLES / "south.csv", target="visits")
     sites.share()
@@ -246,6 +251,7 @@ def test_before_the_start_a_proposer_withdraws_and_who_has_declined_forgets_its_
     assert close_study(sites.home("south"), "visits").state == "withdrawn"
 
 
+@pytest.mark.slow
 def test_the_study_on_the_consortiums_contract_gets_a_bundle_and_a_clear_answer(north, walk):
     shutil.copy(north.folder / FOUNDED, north.home / FOUNDED)
     with pytest.raises(ConflictError, match="cannot be erased alone; to leave the consortium and all its"):

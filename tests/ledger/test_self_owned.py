@@ -14,7 +14,7 @@ from ledgerfed.ledger.rpc import JsonRpc, data
 from ledgerfed.membership.studies.genesis import first_reputations, require_as_chartered
 from ledgerfed.protocol.hashing import to_hex, word
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.slow]
 PROPOSER, CONFIG = demo_key(7, 100), make_config()
 MEMBERS = tuple(demo_key(7, index).address for index in range(4))
 REPUTATIONS = first_reputations(CONFIG, 4)
