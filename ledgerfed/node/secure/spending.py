@@ -6,7 +6,9 @@ Rules:
 - a journal that may lack such a record counts all of the member's present values as spent. That is one which
   comes from a backup, one which lacks an entry of this member on a certified roster, and a new one if a batch
   was given up since the member joined;
-- such a journal may lack a signed roster too, so its holder signs none for a batch that has begun;
+- such a journal may lack a signed roster too, so its holder signs none for a batch that has begun. Among two
+  or three holders it does: all must sign a roster, so one other journal rules a second one out, and without
+  its signature the others' values would be spent for nothing;
 - for a batch that was given up and has no record, the values that the member would send next count as spent.
   It may have sent them before its directory was reset to a snapshot, which nothing else would show;
 - in fits by descent, a spent value has one more use, and a journal in doubt counts every fit so far.
@@ -119,8 +121,10 @@ class Spendings:
             self._note_doubt()
 
     def knows_votes(self, batch: int) -> bool:
-        """Return whether the journal holds the roster of a batch, if this key has signed one."""
+        """Return whether a roster of a batch may be signed, if the journal holds none."""
         self.spent()
+        if self._chain.config.is_unanimous:
+            return True
         since = self._signing.recalled(KEPT_SINCE, b"", 1)
         doubted = max((record.batch for record in self._records if record.entry == EMPTY), default=0)
         return since is not None and int.from_bytes(since) <= batch and doubted < batch
