@@ -3,11 +3,15 @@
 The tables are generated. Statistics and risk models use secure sums, forecasts open updates. A study has
 started when every member holds its first certified round. Times on a shared machine vary; nothing is
 asserted.
+
+pandas and statsmodels load pyarrow and polars wherever these are installed, as they are for the tests. The
+nodes run without them, as in a default installation, unless `--extras` is given.
 """
 
 from __future__ import annotations
 
 import argparse
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -17,9 +21,11 @@ import psutil
 from rich.console import Console
 from support import consortium
 from support import generated_studies as studies
+from support.command_line import MAIN
 
 AWAKE_SECONDS, REST_SECONDS, IDLE_SECONDS = 20.0, 90.0, 60.0
 """Idle nodes are measured while the chain makes four blocks a second, and once it has gone to rest."""
+WITHOUT_EXTRAS = "import sys; sys.modules.update(pyarrow=None, polars=None); "
 
 
 def _processes(sites: consortium.Sites, name: str) -> list[psutil.Process]:
@@ -74,7 +80,10 @@ CASES: dict[str, Callable[[consortium.Sites], Iterator[str]]] = {"first": first_
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--case", action="append", choices=CASES, help="default: all, which take 8 minutes")
+    parser.add_argument("--extras", action="store_true", help="let the nodes load pyarrow and polars")
     arguments, console = parser.parse_args(), Console(soft_wrap=True)
+    if not arguments.extras:
+        consortium.PROGRAM = (sys.executable, "-c", WITHOUT_EXTRAS + MAIN)
     console.print(f"{consortium.NAMES[0]} also runs the chain")
     for case in arguments.case or CASES:
         with tempfile.TemporaryDirectory() as scratch, consortium.running(Path(scratch)) as sites:

@@ -2,9 +2,12 @@
 
 Rules:
 - the head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come;
-- a block is told from memory only if the head descends from it, so a reorganisation shows with the next head.
+- the blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow link
+  would never catch up;
+- a block is told from memory only if a recent head descends from it, so a reorganisation shows soon;
+- a thread waits for another's call only briefly, since that may hang with the chain.
 
-To its readers it is an endpoint that lags by FRESH_SECONDS at most.
+To its readers it is an endpoint that lags a little.
 
 Internal: it may change in any release.
 """
@@ -13,15 +16,19 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from math import inf
 from typing import Any, Final
 
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc import JsonRpc, quantity
 
-FRESH_SECONDS: Final = 0.1
+FRESH_SECONDS, RECENT_SECONDS = 0.1, 2.0
+"""The age of a head that is told as the head, and of one whose ancestors are told."""
+WAIT_SECONDS: Final = 2.0
 KEPT_BLOCKS: Final = 64
 _BY_NUMBER, _RECEIPT = "eth_getBlockByNumber", "eth_getTransactionReceipt"
+_Block = dict[str, Any]
 
 
 class SharedRpc(JsonRpc):
@@ -31,44 +38,75 @@ class SharedRpc(JsonRpc):
 
     def __init__(self, url: str, clock: Callable[[], float] = time.monotonic) -> None:
         super().__init__(url)
-        self._clock, self._lock = clock, threading.Lock()
-        self._head: tuple[float, Any] = -inf, None
+        self._clock, self._asking, self._keeping = clock, threading.Lock(), threading.Lock()
+        self._head: tuple[float, _Block | None] = -inf, None
         self._mined_at = -inf
-        self._blocks: dict[object, dict[str, Any]] = {}
+        self._blocks: dict[str, _Block] = {}
 
     def call(self, method: str, *params: object) -> Any:
         if method == _BY_NUMBER and params == ("latest", False):
-            return self._latest()
+            return self._latest(FRESH_SECONDS)
         if method == _BY_NUMBER and params[1:] == (False,) and str(params[0]).startswith("0x"):
-            return self._ancestor(params[0]) or self._kept(super().call(method, *params))
+            return self._ancestor(quantity(params[0])) or super().call(method, *params)
         result = super().call(method, *params)
         if method == _RECEIPT and result is not None:
             self._mined_at = self._clock()
         return result
 
-    def _latest(self) -> Any:
-        """Return the head. No thread waits for another's call, which may hang with the chain."""
-        (asked, head), now = self._head, self._clock()
-        if now - asked >= FRESH_SECONDS or asked <= self._mined_at:
-            head = self._kept(super().call(_BY_NUMBER, "latest", False))
-            with self._lock:
-                if isinstance(head, dict) and now >= self._head[0]:
-                    self._head = now, head
-        return head
+    def _latest(self, age: float) -> _Block | None:
+        """Return a head that was asked for less than `age` seconds ago."""
+        since = max(self._clock() - age, self._mined_at)
+        if self._head[0] <= since:
+            with self._one_at_a_time():
+                if self._head[0] <= since:
+                    asked, head = self._clock(), super().call(_BY_NUMBER, "latest", False)
+                    if not self._keep(head):
+                        return None
+                    self._head = asked, head
+        return self._head[1]
 
-    def _ancestor(self, number: object) -> Any:
-        """Return the block with this number if memory has it and all between it and the head; else None."""
-        block = self._latest()
-        for _ in range(2 * KEPT_BLOCKS):
-            if not isinstance(block, dict) or block.get("number") == number:
-                return block
-            block = self._blocks.get(str(block.get("parentHash")))
-        return None
+    def _ancestor(self, number: int) -> _Block | None:
+        """Return one of the head's KEPT_BLOCKS ancestors; None for any other, or while branches change."""
+        head = self._latest(RECENT_SECONDS)
+        if head is None or not 0 <= _number(head) - number <= KEPT_BLOCKS:
+            return None
+        if _number(self._down_to(number, head)) != number:
+            with self._one_at_a_time():
+                lacking = range(number, _number(self._down_to(number, head)))
+                calls = [(_BY_NUMBER, (hex(one), False)) for one in lacking]
+                for block in self.batch(calls) if calls else ():
+                    self._keep(block)
+        found = self._down_to(number, head)
+        return found if _number(found) == number else None
 
-    def _kept(self, block: Any) -> Any:
-        if isinstance(block, dict):
-            with self._lock:
-                self._blocks[str(block.get("hash"))] = block
-                if len(self._blocks) > 2 * KEPT_BLOCKS:
-                    del self._blocks[next(iter(self._blocks))]
+    def _down_to(self, number: int, block: _Block) -> _Block:
+        """Return the oldest ancestor of a block that memory has with all between, down to this number."""
+        for height in range(_number(block) - 1, number - 1, -1):
+            parent = self._blocks.get(str(block.get("parentHash")))
+            if parent is None or _number(parent) != height:
+                break
+            block = parent
         return block
+
+    def _keep(self, block: object) -> bool:
+        """Remember a block; return False if the endpoint has told none."""
+        if not isinstance(block, dict):
+            return False
+        with self._keeping:
+            self._blocks[str(block.get("hash"))] = block
+            if len(self._blocks) > 2 * KEPT_BLOCKS:
+                del self._blocks[next(iter(self._blocks))]
+        return True
+
+    @contextmanager
+    def _one_at_a_time(self) -> Iterator[None]:
+        is_held = self._asking.acquire(timeout=WAIT_SECONDS)
+        try:
+            yield
+        finally:
+            if is_held:
+                self._asking.release()
+
+
+def _number(block: _Block) -> int:
+    return quantity(block["number"])

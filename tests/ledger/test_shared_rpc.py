@@ -13,10 +13,14 @@ class Chain:
     def __init__(self, monkeypatch):
         self.hashes, self.calls, self.now = [f"a{number}" for number in range(6)], [], 0.0
         self.rpc = SharedRpc("http://127.0.0.1:1", lambda: self.now)
-        monkeypatch.setattr(JsonRpc, "call", lambda _, method, *params: self.answer(method, params[0]))
+        monkeypatch.setattr(JsonRpc, "call", lambda rpc, method, *params: rpc.batch([(method, params)])[0])
+        monkeypatch.setattr(JsonRpc, "batch", lambda _, calls: self.answer_all(calls))
+
+    def answer_all(self, calls):
+        self.calls.append([params[0] for _, params in calls])
+        return [self.answer(method, params[0]) for method, params in calls]
 
     def answer(self, method, wanted):
-        self.calls.append(wanted)
         if method == "eth_getTransactionReceipt":
             return {"status": "0x1"}
         number = len(self.hashes) - 1 if wanted == "latest" else int(wanted, 16)
@@ -33,9 +37,9 @@ def chain(monkeypatch):
     return Chain(monkeypatch)
 
 
-def test_a_second_reader_costs_no_call(chain):
+def test_a_reader_catches_up_in_two_round_trips_and_a_second_one_in_none(chain):
     assert chain.read() == chain.read() == ["a5", "a2", "a3", "a4"]
-    assert chain.calls == ["latest", "0x2", "0x3", "0x4"]
+    assert chain.calls == [["latest"], ["0x2", "0x3", "0x4"]]
     assert read_block(chain.rpc, 9) is None
 
 
@@ -43,7 +47,7 @@ def test_a_new_head_shows_soon_and_at_once_after_a_receipt(chain):
     chain.read()
     chain.hashes.append("a6")
     assert chain.read()[0] == "a5"
-    chain.now += FRESH_SECONDS
+    chain.now += 2 * FRESH_SECONDS
     assert chain.read()[0] == "a6"
     chain.hashes.append("a7")
     chain.rpc.call("eth_getTransactionReceipt", "0x00")
@@ -53,5 +57,5 @@ def test_a_new_head_shows_soon_and_at_once_after_a_receipt(chain):
 def test_blocks_of_a_lost_branch_are_not_told_after_the_next_head(chain):
     chain.read()
     chain.hashes[3:] = ["b3", "b4", "b5"]
-    chain.now += FRESH_SECONDS
+    chain.now += 2 * FRESH_SECONDS
     assert chain.read() == chain.read() == ["b5", "a2", "b3", "b4"]
