@@ -5,6 +5,7 @@ from support import risk_walk, shown_studies
 from support.api_server import online
 from support.browser import browsing
 from support.served_studies import HERE, LONG, MARKUP, TABLES, on_paper, propose, propose_table_one, start
+from support.trial_tables import trial
 from support.waiting import until
 
 from ledgerfed.protocol.charter import Stance
@@ -53,7 +54,14 @@ def served(tmp_path_factory):
         sites.approve(name, "table1", table)
     answer_study(sites.home("coast"), "table1", Stance.DECLINE, "Our ethics board meets in May.")
     start(sites, "table1", with_table_one)
-    propose(sites, "sepsis", approvers=(HERE, "east", "west"), purpose="To predict death within 30 days.")
+    trial()[["AGE", "SEX", "DIED"]].to_csv(cases := sites.root / "cases.csv", index_label="id")
+    offer = {"purpose": "To predict death within 30 days."}
+    sites.propose(
+        "south", "sepsis", cases, offer, task="risk", target="DIED", publish_units=True, privacy="open"
+    )
+    sites.share()
+    for name in (HERE, "east", "west"):
+        sites.approve(name, "sepsis", cases)
     start(sites, "sepsis", with_risks)
     propose(sites, "hostile", purpose=f"{MARKUP} {LONG}")
     answer_study(sites.home(HERE), "hostile", Stance.DECLINE, f"{MARKUP} {LONG}")
