@@ -161,6 +161,7 @@ def test_the_dashboard_opens_on_the_studies_and_others_text_stays_text(rooted):
     assert names(client) == [ROOT]
 
 
+@pytest.mark.slow
 def test_a_study_that_appears_is_served_and_one_that_is_erased_is_not_made_again(site, sites, tmp_path):
     client, folder = site.member(), site.home / "studies" / "beta"
     folder.rename(tmp_path / "aside")
