@@ -100,6 +100,8 @@ def test_a_studys_folder_has_the_consortiums_key_and_the_sites_own_file(sites):
     proposed(sites, approvers=("north",))
     folder = sites.record("north", "visits").folder
     assert own_signer(folder).address == sites.address("north")
+    (link := sites.root / "shortcut").symlink_to(folder)
+    assert own_signer(link).address == sites.address("north")
     assert not (folder / "key.json").exists()
     assert remembered(folder).source.place == str(TABLES / "north.csv")
     assert remembered(sites.record("east", "visits").folder) is None
