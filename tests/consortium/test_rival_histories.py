@@ -1,6 +1,9 @@
 """Which history a new host takes when the copies of seven members differ in the rounds of studies."""
 
+import re
+from contextlib import closing
 from dataclasses import dataclass, replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -17,16 +20,19 @@ from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.transition import Certify
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.runtime.chain.recovery import catch_up
+from ledgerfed.runtime.chain import recovery
 from ledgerfed.runtime.chain.replica import Part, hand_out, question
 from ledgerfed.runtime.chain.rivals import Entry, Kind, RivalsError, Told, judge
+from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.store import open_store
+from ledgerfed.store.chain_place import OWN_CHAIN, Waiver, keep, read_waiver
 from ledgerfed.tasks.consortium.task import ConsortiumSettings
 
 KEYS = [demo_key(47, index) for index in range(7)]
 ADDRESSES = [key.address for key in KEYS]
 HOST, LIARS, PAIR = 1, (5, 6), (3, 4)
 """Member 0, the former host, is lost."""
+MOVE = "ledgerfed chain move m1"
 HASH = keccak(b"anything")
 
 
@@ -172,10 +178,11 @@ def made_from(branches, directory, held, **keywords):
         return Part.from_bytes(hand_out(copies[held[member - 1]], HOST, question(first)))
 
     lengths = {member: ask(member, 1 << 40) for member in range(1, len(held) + 1)}
-    return catch_up(directory / "chain", file, lengths, ask, 1 << 40, host=HOST, **keywords)
+    return recovery.catch_up(directory / "chain", file, lengths, ask, 1 << 40, host=HOST, **keywords)
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_one_copy_brings_back_a_study_of_which_the_host_has_not_heard(branches, tmp_path):
     seen = []
     held = "founded", "founded", "honest", "founded", "false logs", "false logs"
@@ -184,6 +191,7 @@ def test_one_copy_brings_back_a_study_of_which_the_host_has_not_heard(branches, 
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_more_rounds_in_a_contract_of_two_liars_do_not_win(branches, tmp_path):
     dropped = []
     held = "founded", "honest", "honest", "honest", "two liars", "two liars"
@@ -192,8 +200,44 @@ def test_more_rounds_in_a_contract_of_two_liars_do_not_win(branches, tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_rivals_leave_the_chain_as_it_was_until_one_side_is_left_out(branches, tmp_path):
     held = "founded", "founded", "honest", "honest", "two liars", "two liars"
     with pytest.raises(RivalsError):
         made_from(branches, tmp_path, held)
     assert made_from(branches, tmp_path, held[:4]) == (len(branches[1]["honest"]) - 1, 1)
+
+
+@pytest.mark.integration
+@pytest.mark.slow
+def test_a_new_host_says_whom_it_waits_for_and_goes_on_as_its_member_decides(branches, tmp_path, monkeypatch):
+    file, copies = branches
+    file = replace(file, members=tuple(Peer(one, name=f"m{index}") for index, one in enumerate(ADDRESSES)))
+    held = {3: "honest", 4: "honest", 5: "two liars", 6: "two liars"}  # member 2 is away
+    network = SimpleNamespace(
+        request=lambda member, _, asked, sender: hand_out(copies[held[member]], sender, asked),
+        request_all=lambda *asked: [(member, network.request(member, *asked)) for member in held],
+        require_sound=lambda: None,
+    )
+    for name in ("TELL_SECONDS", "MOVE_PATIENCE_SECONDS"):
+        monkeypatch.setattr(recovery, name, -1)
+    keep(tmp_path, Waiver(former=(ADDRESSES[0],)))
+    said = []
+
+    def obey(event):
+        """Run the last command that the node names."""
+        if event.name == "waiting":
+            said.append(event.detail)
+            assert len(said) < 3
+            names = re.findall(r"--without m(\d)", event.detail.rpartition("ledgerfed")[2])
+            keep(tmp_path, Waiver((ADDRESSES[0],), tuple(ADDRESSES[int(one)] for one in names)))
+
+    tell = CallbackReporter(obey)
+    recovery.take_over(tmp_path, 1, copies["founded"], file, HOST, network, tell, pause=lambda _: None)
+    assert said[0].endswith(f"studies: m2. To go on and give such rounds up, run here: {MOVE} --without m2")
+    assert said[1].endswith(
+        f"`{MOVE} --without m2 --without m5 --without m6` or `{MOVE} --without m2 --without m3 --without m4`"
+    )
+    with closing(recovery.History(tmp_path / OWN_CHAIN, file.federation.contract)) as chain:
+        assert len(chain) == len(copies["two liars"])
+    assert read_waiver(tmp_path) is None
