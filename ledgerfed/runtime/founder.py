@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
+from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
@@ -34,7 +35,8 @@ from ledgerfed.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
-from ledgerfed.runtime.task import task_named
+from ledgerfed.runtime.task import Task, task_named
+from ledgerfed.store.study_folders import study_folders
 
 
 def run_founder(
@@ -61,7 +63,7 @@ def run_founder(
     require_table_spared(home, founder.source.place, *founder.places.values(), task=task)
     _require_same_kind(home, founder)
     founder = replace(founder, source=replace(founder.source, keep_unusual=keep_unusual))
-    founder = task.found(home, founder, tell)
+    founder = _completed(task, home, founder, tell)
     decisions = founder.decisions
     stake = task.stake(founders_site(home, founder, tell), decisions) if founded(home) is None else None
     if decisions.privacy is not None or founder.client is not None or stake is not None:
@@ -92,6 +94,23 @@ def run_founder(
                 startup, family=founder.family, modalities=founder.places, client=founder.client
             )
             run_node(home, startup, run, control, chain)
+
+
+def _completed(task: Task, home: Path, founder: Founder, tell: Reporter) -> Founder:
+    """Return the settings with all that the task adds from the founder's files.
+
+    If those cannot be read while other studies need the node, the settings of the last start hold. The node
+    then reports its task as failing, and tries again.
+    """
+    try:
+        return task.found(home, founder, tell)
+    except (NotFoundError, InvalidValueError) as error:
+        note = read_door_note(home) if study_folders(home) else None
+        if note is None:
+            raise
+        tell("warning", f"{error}; for the sake of its studies, the node starts with its last settings")
+        own_anchors = founder.decisions.anchor_chain  # the note has the endpoint for partners
+        return replace(founder, decisions=replace(note.decisions, anchor_chain=own_anchors))
 
 
 def _tell_terms(home: Path, decisions: Settings, tell: Reporter) -> None:
