@@ -47,7 +47,7 @@ class SharedRpc(JsonRpc):
         if method == _BY_NUMBER and params == ("latest", False):
             return self._latest(FRESH_SECONDS)
         if method == _BY_NUMBER and params[1:] == (False,) and str(params[0]).startswith("0x"):
-            return self._ancestor(quantity(params[0])) or super().call(method, *params)
+            return self._ancestor(quantity(str(params[0]))) or super().call(method, *params)
         result = super().call(method, *params)
         if method == _RECEIPT and result is not None:
             self._mined_at = self._clock()
