@@ -1,4 +1,7 @@
-"""What the API answers about a consortium's studies. Times are in UTC, by the signer's clock."""
+"""What the API answers about a consortium's studies. Times are in UTC, by the signer's clock.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -233,9 +233,11 @@ def study_close(
 
     Example: ledgerfed study close sepsis -o sepsis.zip --erase
     """
-    from ledgerfed.runtime.studies.closing import ERASES, close_study
+    from ledgerfed.runtime.studies.closing import ERASES, close_study, require_output_fit
     from ledgerfed.runtime.studies.overview import node_runs, summary_named
 
+    if output is not None:  # before the member is asked
+        require_output_fit(output, directory)
     summary_named(directory, name)
     if erase and not yes:
         _confirm(f"{ERASES} Erase {name!r}?")

@@ -15,6 +15,7 @@ from ledgerfed.commands.study_view import differences_from, settings_lines
 from ledgerfed.commands.values import client_of, source_of
 from ledgerfed.display.text import visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import require_spared
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.settings import Settings
@@ -26,6 +27,7 @@ from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.runtime.storage.directory import JOINED
+from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
 from ledgerfed.runtime.studies.overview import summary_named
 from ledgerfed.runtime.studies.site_view import site_view
@@ -79,6 +81,8 @@ def draft(
     directory: Path, name: str, table: Place, given: ProposeKeywords, write: Path | None, tell: Reporter
 ) -> Draft:
     """Return what `propose` would sign, and `write` its settings into a new file; raises as `propose`."""
+    if write is not None:
+        require_spared(node_inputs(directory), [write])
     asked, least = _asked(directory, name, table, "a draft", given, tell)[:2]
     if write is None:
         founder, notes = _founder(asked)

@@ -1,4 +1,7 @@
-"""How a founder's node listens: the settings of its ports under `[own]` in `federation.toml`."""
+"""How a founder's node listens: the settings of its ports under `[own]` in `federation.toml`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

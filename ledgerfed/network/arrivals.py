@@ -6,6 +6,8 @@ Rules:
   its source, or of the source that has the most;
 - a source may begin BURST connections, and RATE more in each second. One that is admitted does not count;
 - a source is an IPv4 address, or the first 64 bits of an IPv6 address.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The certificate that a one port shows on its outer layer, from files that may be renewed meanwhile."""
+"""The certificate that a one port shows on its outer layer, from files that may be renewed meanwhile.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Mutual TLS for a web server that only members may use, while the members change."""
+"""Mutual TLS for a web server that only members may use, while the members change.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A member's one port: what its options and settings say of it, and opening it."""
+"""A member's one port: what its options and settings say of it, and opening it.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

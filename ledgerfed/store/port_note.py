@@ -1,4 +1,7 @@
-"""What a node's directory remembers of its one port, and of the way to those of others."""
+"""What a node's directory remembers of its one port, and of the way to those of others.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

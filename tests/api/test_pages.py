@@ -204,7 +204,7 @@ def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
         if operations["get"]["tags"] != ["dashboard"]:
             assert (path in text) == (
-                operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"], ["results"])
+                operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"], ["results"], ["studies"])
             )
     assert "verdict : Only what became of them" in text
     assert "(admitted, refused, missing, absent)" in text

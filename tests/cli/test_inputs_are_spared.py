@@ -45,6 +45,8 @@ WRITTEN = {
     ("audit verify", "report"): "audit verify t.csv --report t.csv",
     ("audit verify", "weights"): "audit verify t.csv --weights t.csv",
     ("models", "export"): "models --export t.csv",
+    ("study propose", "write"): "study propose one t.csv --purpose why --write t.csv",
+    ("study close", "output"): "study close one -o t.csv",
 }
 """For each parameter that names an output, a command line in which it is an input, too."""
 

@@ -23,6 +23,8 @@ from ledgerfed.store.chain_place import ChainPlace, keep, read_ballot
 from ledgerfed.store.port_note import PortNote, write_port_note
 from ledgerfed.tables.source import Source
 
+pytestmark = pytest.mark.integration
+
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"
 STARTUP = Startup("https://north.example:9102", None, Source(""), 1, 1, Links())
 QUIET = CallbackReporter(lambda _: None)

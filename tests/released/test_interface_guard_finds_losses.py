@@ -144,7 +144,7 @@ def test_a_variable_counts_only_when_the_program_reads_it(monkeypatch, tmp_path)
 
 def test_a_setting_that_is_ignored_is_a_loss(monkeypatch, tmp_path):
     released = part("setting ")
-    monkeypatch.setattr(founder_file, "_peers", lambda own: ())
+    monkeypatch.setattr(founder_file, "_peers", lambda own, **_: ())
     lost = losses(released, setting_facts(tmp_path, facts.subjects(released, "setting")))
     assert lost == {"setting own.peers": "it is gone"}
 

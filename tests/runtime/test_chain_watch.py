@@ -64,6 +64,7 @@ def test_a_chain_that_mines_on_demand_only_has_to_answer() -> None:
     assert not watch.sight().is_away
 
 
+@pytest.mark.integration
 def test_the_watch_finds_out_by_itself_that_a_chain_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(chain_watch, "ASK_SECONDS", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:

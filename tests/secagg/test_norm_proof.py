@@ -75,7 +75,7 @@ def test_a_dealer_says_what_does_not_fit(values, seed, said):
 @pytest.mark.parametrize(
     "change",
     [
-        {"holders": 3},
+        {"holders": 1},
         {"holders": 14},
         {"blocks": ()},
         {"blocks": (Block(0, 1),)},

@@ -1,4 +1,7 @@
-"""The studies of a consortium: proposals, answers, and where each one's resources are."""
+"""The studies of a consortium: proposals, answers, and where each one's resources are.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

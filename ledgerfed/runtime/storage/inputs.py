@@ -20,6 +20,7 @@ _FILES: Final = {
     "federation": f"founded.json federation.json names.json followed.json history.cache {BASIS}",
     "member": "joined.json member.json member.lock statement.json terms.json terms.lock",
     "withdrawals": "withdrawals.json withdrawals.lock",
+    "port": "port.json outer-ca.pem",
     "site": "policy.toml policy.lock patients.lock",
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
     "votes": "votes.json votes.lock motions.json handovers.json",

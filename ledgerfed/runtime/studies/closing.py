@@ -126,7 +126,7 @@ def close_study(
     book = StudyBook(home)
     require_home(book.home)
     if output is not None:
-        _require_fit(output, book.home)
+        require_output_fit(output, book.home)
     config = require_founded(book.home).config
     if name == config.name and config.task_name != CONSORTIUM:
         return _close_root(book.home, name, erase=erase, output=output, rpc=rpc)
@@ -214,7 +214,8 @@ def _with_bundle(closing: Closing, folder: Path, output: Path | None, rpc: str |
     return replace(closing, bundle=output or path, final=final)
 
 
-def _require_fit(output: Path, home: Path) -> None:
+def require_output_fit(output: Path, home: Path) -> None:
+    """Raise a LedgerFedError unless the copy of a final bundle may be written there."""
     if output.is_dir() or not output.parent.is_dir():
         raise InvalidValueError(f"-o names a file in a folder that exists, such as final.zip; got {output}")
     require_spared([*node_inputs(home), home / FINAL], [output])
