@@ -107,8 +107,10 @@ def _newest_model(home: Path, config: FederationConfig) -> GlobalModel:
     from ledgerfed.replay.events import Certified
     from ledgerfed.runtime.storage.audit_export import read_directory
     from ledgerfed.runtime.summing import SummingTask
+    from ledgerfed.store.study_folders import is_study
 
-    task = task_of_federation(config) if (home / "member.json").exists() else None
+    is_kept = is_study(home) or (home / "member.json").exists()
+    task = task_of_federation(config) if is_kept else None
     if isinstance(task, SummingTask):
         try:
             return task.kept_model(home)

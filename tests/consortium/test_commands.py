@@ -210,6 +210,11 @@ def test_the_only_study_needs_no_name_and_several_are_listed(one, request):
     assert "after `accept`" in refusal(one, "south", "terms --study visits accept")
 
 
+def test_the_results_of_a_study_need_no_chain(two):
+    ended = typed(two, "south", "results --study counts")
+    assert (ended.code, ended.err) == (0, "")
+
+
 def test_a_remedy_names_the_study_in_which_it_is_given(two):
     assert "`ledgerfed results --study counts`" in refusal(two, "south", "forecast --study counts")
     text = "`ledgerfed up`, `ledgerfed terms accept 5c`, `ledgerfed models --dir a` and `ledgerfed modelling`"
