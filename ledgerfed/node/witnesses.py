@@ -187,6 +187,8 @@ class Witnesses:
         remedy, own = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
         if self._last_confirmed() != self._chain.view.epoch:
             remedy += ", or the federation file of now with --next if most validators were lost"
+        elif not self._chain.config.has_rounds:  # then nothing waits
+            return
         self._reporter.note(
             "unconfirmed",
             f"{what_waits} until {needed or self.missing(())} other validators see the same as this node. "

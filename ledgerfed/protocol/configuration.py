@@ -46,7 +46,7 @@ from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.task import STATISTICS, TaskId, implied_task
+from ledgerfed.protocol.task import CONSORTIUM, STATISTICS, TaskId, implied_task
 from ledgerfed.protocol.totals import FixedPlan, Progress, Stake, require_later_roster, totals_model
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VECTOR
@@ -363,6 +363,11 @@ class FederationConfig(Document):
             return RULES_4.version
         usual = self.aggregation.is_default and self.exchange is EXCHANGE and self.predecessor is None
         return (RULES_2 if usual else RULES_3).version
+
+    @property
+    def has_rounds(self) -> bool:
+        """Whether rounds are played; the contract of a consortium without a root study only keeps members."""
+        return self.task is None or self.task.name != CONSORTIUM
 
     @property
     def task_name(self) -> str:

@@ -226,3 +226,11 @@ def test_nobody_is_heard_in_a_validators_place_before_the_first_look(world) -> N
         world.transport.publish(SETTLED, sender, settled)
     world.agents[victim].step()
     assert world.agents[victim].witnesses.confirm(settled)
+
+
+@pytest.mark.parametrize(("has_rounds", "warnings"), [(True, 1), (False, 0)])
+def test_a_consortium_without_rounds_warns_of_none(world, monkeypatch, has_rounds, warnings) -> None:
+    world.agents[0].step()
+    monkeypatch.setattr(type(world.config), "has_rounds", has_rounds)
+    world.agents[0].witnesses.warn("this node signs nothing")
+    assert world.steps(0).count("unconfirmed") == warnings
