@@ -56,6 +56,7 @@ def hear(node, event, number=None):
     return node.expect(lambda line: line["event"] == event and number in (None, line.get("round")), 240)
 
 
+@pytest.mark.slow
 def test_a_plug_in_is_founded_joined_run_and_audited(nodes, installed, monkeypatch):
     installed()
     assert "the means of pulse, weight, age, height" in done("init north.csv --task means --option rate=0.5")
