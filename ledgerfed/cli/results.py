@@ -106,10 +106,11 @@ def _newest_model(home: Path, config: FederationConfig) -> GlobalModel:
     from ledgerfed.protocol.model import decode_model
     from ledgerfed.replay.events import Certified
     from ledgerfed.runtime.storage.audit_export import read_directory
+    from ledgerfed.runtime.storage.directory import KEY
     from ledgerfed.runtime.summing import SummingTask
-    from ledgerfed.store.study_folders import is_study
+    from ledgerfed.store.study_folders import consortium_home
 
-    is_kept = is_study(home) or (home / "member.json").exists()
+    is_kept = (consortium_home(home) / KEY).exists()
     task = task_of_federation(config) if is_kept else None
     if isinstance(task, SummingTask):
         try:

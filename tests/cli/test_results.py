@@ -37,7 +37,7 @@ def node(tmp_path, empty_store):
     def followed(walk):
         shutil.copytree(empty_store, home := tmp_path / "node")
         index(walk, home)
-        (home / "member.json").write_text("{}")
+        (home / "key.json").write_text("{}")
         if walk.now.certified:
             (home / STATISTICS).mkdir()
             (home / STATISTICS / MODEL).write_bytes(encode_model(walk.standing.model))
