@@ -16,7 +16,6 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, remembered, require_home
 from ledgerfed.runtime.storage.inputs import node_inputs
-from ledgerfed.store.study_folders import consortium_home, study_folders
 
 AFTER_RESTORE: Final = (
     "no value may enter two secure sums, and a backup does not know what was sent after it. So a restored "
@@ -56,6 +55,7 @@ def backup(
     Example: ledgerfed backup north.backup
     """
     from ledgerfed.runtime.storage.backup import kinds, write_backup
+    from ledgerfed.store.study_folders import consortium_home
 
     directory = consortium_home(directory)
     require_spared(node_inputs(directory, file), [output])
@@ -148,6 +148,8 @@ def _restored(home: Path, address: str, names: list[str], decisions: Path | None
 
 def _about_sums(home: Path) -> Iterator[str]:
     """Yield what a restore means for the secure sums of a directory, and for those of its studies."""
+    from ledgerfed.store.study_folders import study_folders
+
     concerned: dict[str, list[str]] = {}
     for folder in study_folders(home):
         if note := _note_on_sums(folder):
@@ -171,6 +173,7 @@ def _about_studies(home: Path) -> Iterator[str]:
     """Yield which files of studies are not on this machine, and what becomes of later studies."""
     from ledgerfed.protocol.task import CONSORTIUM
     from ledgerfed.runtime.storage.task_files import task_name_in
+    from ledgerfed.store.study_folders import study_folders
 
     folders = study_folders(home)
     for folder in folders:

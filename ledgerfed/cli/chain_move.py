@@ -9,7 +9,6 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.store.study_folders import consortium_home
 
 
 def move(
@@ -48,6 +47,7 @@ def move(
     """
     from ledgerfed.runtime.chain.move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
     from ledgerfed.runtime.members.governance import unless_running
+    from ledgerfed.store.study_folders import consortium_home
 
     cast = vote_for_host(directory, name, listen, at=at, without=without or ())
     needed = f"{cast.quorum} committee members and {name} itself"

@@ -11,7 +11,6 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
 from ledgerfed.runtime.storage.directory import founded, own_signer
-from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
@@ -58,6 +57,7 @@ def reader(
     from ledgerfed_api.readers import ROOT_ONLY, admit, dismiss
 
     from ledgerfed.runtime.storage.member_record import remembered
+    from ledgerfed.store.study_folders import consortium_home
 
     if founded(directory) is None:
         remembered(directory)  # it is a node's directory

@@ -214,14 +214,15 @@ def _send(
     import rlp
 
     chain_id = connected_chain_id(rpc, None)
-    key = keccak(word(chain_id) + signer.address + payload_at(signer.address)).hex()
+    dearest = payload_at(b"\xff" * 20)  # no address costs more gas
+    key = keccak(word(chain_id) + signer.address + dearest).hex()
     lines = _kept_lines(kept)
     earlier = {bytes.fromhex(line[2]): int(line[1]) for line in lines if line[0] == key}
     sent = [tx_hash for tx_hash, nonce in earlier.items() if _stands(rpc, signer.address, tx_hash, nonce)]
     if not sent:
+        gas = estimate_gas(rpc, what, signer.address, None, dearest)
         nonce = next_nonce(rpc, signer.address, "pending")
         payload = payload_at(keccak(rlp.encode([signer.address, nonce]))[12:])
-        gas = estimate_gas(rpc, what, signer.address, None, payload)
         raw = sign(signer, chain_id, nonce, gas, None, payload, present_fees(rpc, signer.address))
         if kept is not None:
             lines.append((key, str(nonce), keccak(raw).hex()))

@@ -161,8 +161,9 @@ def test_a_restored_proposer_hears_its_partners_before_it_starts_a_study(sites):
 
 
 def test_an_upgrade_waits_until_the_members_studies_are_over(sites):
-    with pytest.raises(ConflictError, match=r"nothing was changed.*study close later`.*study close visits`"):
+    with pytest.raises(ConflictError, match="nothing was changed") as refusal:
         require_no_open_study(sites.home("south"))
+    assert all(f"study close {name}`" in str(refusal.value) for name in ("later", "visits"))
     require_no_open_study(sites.home("coast"))
     answer_study(sites.home("north"), "visits", Stance.LEAVE)
     with pytest.raises(ConflictError, match=r"run: `ledgerfed study decline later`\. Their"):

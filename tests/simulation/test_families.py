@@ -133,7 +133,7 @@ def test_models_is_a_frame_of_the_users_kind_whose_key_may_be_called_model():
     df["model"] = (df["model"] == FOUR[0]).astype(int)
     found = lf.simulate(pl.DataFrame(df.to_dict("list")), 2, id_col="model", family={1: "theta"}).models()
     assert found.schema["model"] == pl.Int64
-    assert found.filter(pl.col("model") == 1)["ledgerfed-model"].to_list() == ["theta"]
+    assert found.filter(pl.col("model") == 1)["ledgerfed-model"].to_list() == ["theta", "global"]
 
 
 def test_a_members_family_makes_its_local_forecasts_in_every_comparison():

@@ -21,7 +21,6 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersion
 from ledgerfed.files import write_whole
 from ledgerfed.membership.data_use import KnownBy, Patients
 from ledgerfed.membership.studies.outline import Outline
-from ledgerfed.modalities.withdrawn import Withdrawn
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.hashing import Hash
@@ -57,6 +56,8 @@ class PatientRecord:
 
     def among(self, names: Iterable[str]) -> set[str]:
         """Return those of the ids, series or rows that the study has had."""
+        from ledgerfed.modalities.withdrawn import Withdrawn
+
         mark = Withdrawn(self.about.salt).mark
         return {name for name in names if mark(name) in self.marks}
 
@@ -66,6 +67,8 @@ class PatientRecord:
 
     def extended(self, patients: Patients, source: Source) -> PatientRecord:
         """Return the record with the patients of this table too."""
+        from ledgerfed.modalities.withdrawn import Withdrawn
+
         about = replace(
             self.about,
             known_by=tuple(sorted({*self.about.known_by, patients.known_by})),
