@@ -42,6 +42,7 @@ def until_all_have(rounds: int) -> str:
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_the_commands_of_the_page_give_every_member_forecasts_that_follow_its_table(tmp_path: Path) -> None:
     clinics = tmp_path / "clinics"
     shutil.copytree(PAGE.parent / "tutorial", clinics)

@@ -20,6 +20,7 @@ def quick(directory: Path, *arguments: str) -> Ended:
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_a_quick_trial_measures_forecasts_beside_every_rival_and_is_kept(tmp_path: Path) -> None:
     ended = quick(tmp_path, "--json")
     assert ended.code == 0, ended.err

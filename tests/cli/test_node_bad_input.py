@@ -166,6 +166,7 @@ def test_another_contract_at_the_address(home: Path) -> None:
         _says(_up(home, "--rpc", other.url), 2, "is no RoundLedger of version 3")
 
 
+@pytest.mark.slow
 def test_a_chain_that_is_away_is_waited_for(tmp_path: Path) -> None:
     port = reserved_port()
     url = f"http://127.0.0.1:{port}"

@@ -24,6 +24,7 @@ from ledgerfed.protocol.federation import Federation
 pytestmark = pytest.mark.integration
 
 
+@pytest.mark.slow
 def test_members_meet_at_a_relay_of_which_they_know_the_printed_line(tmp_path: Path) -> None:
     keys, federation = [demo_key(3, index) for index in range(4)], Federation(31337, b"\x07" * 20)
     members = tuple(Peer(key.address, None, None, TlsKey(key).vouched) for key in keys)

@@ -103,6 +103,7 @@ def test_a_configuration_that_changes_what_is_fixed_is_not_followed(owned, chang
 
 
 @pytest.mark.threat("O3")
+@pytest.mark.slow
 def test_a_change_that_contradicts_its_configuration_is_not_followed(owned) -> None:
     after = replace(owned.config, committee=(0, 1, 2))
     owned.store(0).blobs.put(after.to_bytes())
@@ -113,6 +114,7 @@ def test_a_change_that_contradicts_its_configuration_is_not_followed(owned) -> N
 
 
 @pytest.mark.threat("O3")
+@pytest.mark.slow
 def test_an_epoch_whose_rules_nobody_has_is_left_when_the_owner_announces_others(owned, tmp_path) -> None:
     """Somebody opens it at once, whatever the nodes think of it. An auditor needs no such rules either."""
     change = Change(bytes(range(32)), 2, owned.config.committee, (), ())
@@ -127,6 +129,7 @@ def test_an_epoch_whose_rules_nobody_has_is_left_when_the_owner_announces_others
     assert report.passed, report.verdict
 
 
+@pytest.mark.slow
 def test_a_configuration_that_nobody_has_stops_the_round_and_nothing_else(owned) -> None:
     after = replace(owned.config, min_updates=3)
     document = after.to_bytes()

@@ -94,6 +94,7 @@ def test_d1_the_mean_of_a_single_series_is_read_from_one_update_unless_more_must
 
 
 @pytest.mark.threat("D2")
+@pytest.mark.slow
 def test_d2_the_mean_of_a_new_series_is_read_from_two_updates_unless_it_waits_for_others(
     new_world: Callable[..., Any],
 ) -> None:
@@ -120,6 +121,7 @@ def test_d2_the_mean_of_a_new_series_is_read_from_two_updates_unless_it_waits_fo
     assert world.reasons(4) == world.reasons(3) == ["admitted"] * NODES
 
 
+@pytest.mark.slow
 def test_a_member_is_told_again_when_it_sends_nothing_again_and_each_round_what_waits(
     new_world: Callable[..., Any],
 ) -> None:

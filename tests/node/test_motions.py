@@ -262,6 +262,7 @@ def test_an_owner_whose_file_lacks_a_late_joiner_removes_a_member(members: Membe
     assert members.file(2).config.hash() == members.world.gateway().config_hash()
 
 
+@pytest.mark.slow
 def test_a_quorum_amends_the_rules_with_the_file_that_one_of_them_proposes(members: Members) -> None:
     file = members.file(1)
     rules = replace(file.config, committee=(1, 2, 3, 4), min_series=2)

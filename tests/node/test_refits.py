@@ -36,6 +36,7 @@ def sites(new_world, held):
 
 
 @pytest.mark.threat("D7")
+@pytest.mark.slow
 def test_one_removal_brings_a_refit_with_all_members_and_then_rest(sites, held) -> None:
     sites.start()
     first = rest(sites)

@@ -57,6 +57,7 @@ def _linked(world: Any, stack: ExitStack, links: Links) -> dict[int, Delivering]
     return nodes
 
 
+@pytest.mark.slow
 def test_models_are_the_same_over_any_links(new_world) -> None:
     expected = new_world()
     expected.start()
@@ -74,6 +75,7 @@ def test_models_are_the_same_over_any_links(new_world) -> None:
 
 
 @pytest.mark.threat("K9")
+@pytest.mark.slow
 def test_the_old_machine_of_a_member_that_has_moved_signs_nothing(new_world, tmp_path: Path) -> None:
     """It starts again after weeks, with the journal that it had; the member's table has grown elsewhere."""
     moved, steps = 2, list[Progress]()

@@ -44,6 +44,7 @@ def store(tmp_path: Path) -> Iterator[Store]:
         yield store
 
 
+@pytest.mark.slow
 def test_an_index_that_is_killed_again_and_again_has_no_gap_and_nothing_twice(
     store: Store, tmp_path: Path
 ) -> None:

@@ -114,6 +114,7 @@ def test_own_models_know_the_holidays_that_the_federation_knows():
     assert own_models()["AutoARIMA"](rows, 7)[72 - 70] < -40
 
 
+@pytest.mark.slow
 def test_a_table_gets_its_verdict_and_a_picture(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(rivals, "TRIALS", 1)  # takes a third of the time
     daily(90, NAMES[:4]).to_csv(tmp_path / "shops.csv", index=False)

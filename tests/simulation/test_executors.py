@@ -69,6 +69,7 @@ def test_a_worker_that_dies_is_one_line():
         list(each(os._exit, [1], processes))
 
 
+@pytest.mark.slow
 def test_the_command_prints_the_same_with_two_jobs(tmp_path, capsys):
     daily(60).assign(firm=lambda df: df.unique_id.str[-1]).to_csv(tmp_path / "shops.csv", index=False)
     printed = []

@@ -75,6 +75,7 @@ def test_minutes_of_less_than_a_day_are_compared_with_the_last_value():
     assert lf.simulate(table, h=5).compare()["naive"].gt(0).all()
 
 
+@pytest.mark.slow
 def test_a_tested_forecast_knows_nothing_of_the_rows_it_is_tested_on():
     df = daily(160, NAMES[:4])
     before = lf.simulate(df, h=2).cross_validation(level=[80])
@@ -108,6 +109,7 @@ def test_newer_rows_change_the_forecast_of_their_series_only(attacked):
     assert found["ledgerfed"].iloc[0] > before[before["unique_id"] == "north"]["ledgerfed"].iloc[1] + 20
 
 
+@pytest.mark.slow
 def test_bands_hold_what_they_promise():
     fed = lf.simulate(daily(260, tuple(f"s{i:02}" for i in range(16)), seed=5), h=7)
     found = fed.cross_validation(n_windows=8, level=[80, 95])
@@ -154,6 +156,7 @@ def _days_after(df, closed):
     return pd.DataFrame({"ds": pd.date_range(df["ds"].max(), periods=len(closed) + 1)[1:], "closed": closed})
 
 
+@pytest.mark.slow
 def test_forecasts_can_be_joined_to_the_rows_that_came_in():
     df = daily(120).assign(unique_id=lambda d: d["unique_id"].map(NAMES.index))
     days = pl.DataFrame(df.to_dict("list")).with_columns(pl.col("ds").cast(pl.Date))
