@@ -23,7 +23,6 @@ from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.runtime.storage.directory import KEY, require_founded
-from ledgerfed.store.study_folders import consortium_home
 
 if TYPE_CHECKING:
     from fastapi import FastAPI
@@ -227,6 +226,7 @@ def _following(app: FastAPI, indexing: Indexing, file: FederationFile, *, of_nod
     from ledgerfed.runtime.health.balances import Balances
     from ledgerfed.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_log import block_of
+    from ledgerfed.store.study_folders import consortium_home
 
     desk = app.state.desk
     store = desk.store
@@ -276,6 +276,7 @@ def _indexing(
     from ledgerfed.runtime.storage.indexing import Indexing
     from ledgerfed.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_place import remembered_chain
+    from ledgerfed.store.study_folders import consortium_home
 
     home, final = consortium_home(store.directory), Finality.from_text(finality)
     try:

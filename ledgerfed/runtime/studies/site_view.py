@@ -27,7 +27,7 @@ from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage import member_record, withdrawal_record
+from ledgerfed.runtime.storage import member_record
 from ledgerfed.runtime.storage.directory import founded, remembered, require_founded
 from ledgerfed.runtime.storage.patient_record import record_path, record_patients
 from ledgerfed.runtime.studies.disclosing import may_load
@@ -173,7 +173,9 @@ def _view(
     objections = [*policy.objections(outline, len(proposal.invited))]
     if patients is not _NOT_GIVEN:
         objections += policy.own_objections(patients.count, overlap.joint_epsilon)
-    if gone := int(withdrawal_record.read_record(home).withdrawn.among(patients.names).sum()):
+    from ledgerfed.runtime.storage.withdrawal_record import read_record  # not at a node's start
+
+    if gone := int(read_record(home).withdrawn.among(patients.names).sum()):
         objections.append(
             f"{gone:,} of these patients {'has' if gone == 1 else 'have'} withdrawn, and the task cannot "
             "leave them out by itself; delete their rows from the table"
