@@ -26,7 +26,6 @@ from ledgerfed.network.study_keys import StudyKeys
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.runtime.chain.access import ChainAccess
 from ledgerfed.runtime.health.state_reporter import StateReporter
-from ledgerfed.runtime.memory import release_memory
 from ledgerfed.runtime.rounds import Connected
 from ledgerfed.runtime.storage.inputs import file_stamp
 from ledgerfed.runtime.studies.study_node import Shared, StudyNode, is_due
@@ -48,7 +47,7 @@ class StudyRunner:
         self._book, self._chain, self._note = StudyBook(home), chain, note
         self._nodes: dict[str, StudyNode] = {}
         self._listed: tuple[object, tuple[bytes, ...]] = None, ()
-        self._awake_at = self._released_at = -inf
+        self._awake_at = -inf
 
     @contextmanager
     def running(self, consortium: Connected, links: ZenohTransport) -> Iterator[None]:
@@ -105,9 +104,6 @@ class StudyRunner:
         if is_counted and time.monotonic() - self._awake_at >= AWAKE_SECONDS:
             self._awake_at = time.monotonic()
             self._chain.keep_awake(shared.keys.links)
-        if self._released_at < self._awake_at < time.monotonic() - 2 * AWAKE_SECONDS:  # rounds have ended
-            self._released_at = time.monotonic()
-            release_memory()
 
     def _members(self, links: ZenohTransport) -> frozenset[bytes]:
         """Return the consortium's members. Its file has only confirmed epochs, and may lack a newcomer."""
