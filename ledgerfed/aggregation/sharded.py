@@ -18,15 +18,15 @@ from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 
 def model_values(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[Integers]:
-    """Yield the values of each shard of a model."""
-    for span, digest in _spans(basis, model, "model"):
+    """Yield the values of each shard of a model's weights."""
+    for span, digest in _spans(basis, model.width, model.shards[: len(basis.initial)], "model"):
         yield decode_shard(read(digest), len(span))
 
 
 def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> Iterator[Blocks]:
     """Yield each shard of an update; it must be zero in the tensors that are not trained."""
     frozen = basis.frozen
-    for span, digest in _spans(basis, update, "update"):
+    for span, digest in _spans(basis, update.width, update.shards, "update"):
         blocks = decode_blocks(read(digest), len(span))
         for held in frozen:
             start, stop = max(held.start, span.start), min(held.stop, span.stop)
@@ -38,12 +38,12 @@ def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) ->
 
 
 def _spans(
-    basis: NetworkBasis, vector: GlobalModel | VectorUpdate, what: str
+    basis: NetworkBasis, width: int, shards: tuple[bytes, ...], what: str
 ) -> Iterator[tuple[range, bytes]]:
     spans = basis.spans
-    if (vector.width, len(vector.shards)) != (spans[-1].stop, len(spans)):
+    if (width, len(shards)) != (spans[-1].stop, len(spans)):
         raise InvalidValueError(
-            f"the {what} has {vector.width} values in {len(vector.shards)} shards, and the federation's "
+            f"the {what} has {width} values in {len(shards)} shards, and the federation's "
             f"network has {spans[-1].stop} in {len(spans)}"
         )
-    return zip(spans, vector.shards, strict=True)
+    return zip(spans, shards, strict=True)

@@ -74,7 +74,7 @@ class NetworkPlan(Record):
 
     def training(self, usual: Training) -> Training:
         """Return what members do under this plan, and as `usual` where it says nothing."""
-        return replace(usual, **self._given(field_names(Training)))
+        return replace(usual, **self._given({*field_names(Training)} & {*field_names(NetworkPlan)}))
 
     def applied(self, config: FederationConfig) -> FederationConfig:
         """Return a configuration with what this plan sets; InvalidValueError: it cannot be."""

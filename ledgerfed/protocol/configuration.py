@@ -131,6 +131,9 @@ class Gates(Record):
       error that it states, is at most this. V5 then measures `lag_spread` against the largest variance
       (`consensus.information.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0,
       which a document leaves out, turns all three off.
+    - step_memory: the number of certified steps of which a network's model keeps samples, to tell whether an
+      update brings something new. 0, which a document leaves out, keeps the gates and weights of rules 6
+      (`consensus.vector.decision`).
 
     A network federation reads only those that the modules of `consensus.vector` name, and
     `max_payload_bytes`, `stale_rounds` and `copy_memory`.
@@ -159,6 +162,7 @@ class Gates(Record):
     model_root_bound: Annotated[int, ONE // 2, 1 << 40]
     drift_share: Annotated[int, 1, ONE]
     misfit_limit: _Distance = 0
+    step_memory: Annotated[int, 0, 16] = 0
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -273,6 +277,13 @@ class FederationConfig(Document):
 
     def _require_rule_for(self, training: Training) -> None:
         self.aggregation.require_for_networks()
+        later = (*training.later_fields, *(["step_memory"] if self.gates.step_memory else []))
+        if later and self.rules is None:
+            raise InvalidValueError(
+                f"{later[0]} needs rules {RULES_7.version}, and {self.name!r} was founded under rules "
+                f"{RULES_6.version}; leave it out, or found a new study"
+            )
+        require_range("the number of agreed sizes", len(training.sizes), 0, self.capacity)
         if read_network_basis(self.basis).public and (training.top_k < ONE or training.gossip_steps):
             raise InvalidValueError(
                 "members that distil send their predictions whole and do not gossip; leave out top_k and "
@@ -414,7 +425,9 @@ class FederationConfig(Document):
         return tuple(index for index, stake in enumerate(self.roster) if stake.size)
 
     def size_of(self, index: int) -> int:
-        """Return a member's size in the roster; 0 if it has none there."""
+        """Return a member's size in the roster, or its agreed size in a network; 0 if it has none."""
+        if self.training is not None:
+            return self.training.sizes[index] if index < len(self.training.sizes) else 0
         return self.roster[index].size if index < len(self.roster) else 0
 
     @property
@@ -665,7 +678,7 @@ _USUAL: Mapping[str, Any] = {"min_series": 1, "roster": []} | dict.fromkeys(
     ("anchors", "predecessor", "privacy", "training", "rules", "task", "charter")
 )
 """Fields that a document has only if their value is another one."""
-_USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0}
+_USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0, "step_memory": 0}
 _FIXED = (
     "name",
     "basis",

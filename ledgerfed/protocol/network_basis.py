@@ -6,7 +6,7 @@ is cut into shards of `shard_size` values; the last one may be shorter.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from functools import lru_cache
 from math import prod
 from typing import Annotated, Any, ClassVar, Final, Self
@@ -14,6 +14,7 @@ from typing import Annotated, Any, ClassVar, Final, Self
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document, Record, unset, without_unset
 from ledgerfed.protocol.hashing import Hash
+from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.score import ONE
 
 NETWORK: Final = "network"
@@ -25,6 +26,7 @@ SCALE: Final = 20
 FLOATS: Final = ("float16", "float32", "float64")
 DTYPES: Final = (*FLOATS, "int8", "int16", "int32", "int64", "uint8", "bool")
 _OPTIONAL: Final = ("public", "builtin")
+_FIRST_FIELDS: Final = ("top_k", "bits", "gossip_steps")
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,17 +123,50 @@ class Training(Record):
     """The configuration's `training`: what honest members do in a round. No gate can check it.
 
     They send the largest share `top_k` (Q16) of their differences, in `bits` bits each. Before that they
-    train and average with their neighbours `gossip_steps` times.
+    train and average with their neighbours `gossip_steps` times. `sizes` are the members' agreed numbers of
+    examples by registry index, where 0 means none. A document has the fields after the first three only if
+    they differ from their defaults.
     """
 
     top_k: Annotated[int, 1, ONE] = ONE
     bits: Annotated[int, 8, 16] = 8
     gossip_steps: Annotated[int, 0, 64] = 0
+    sizes: tuple[Annotated[int, 0, MAX_SAMPLES], ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         if self.bits not in (8, 16):
             raise InvalidValueError(f"a difference has 8 or 16 bits, got {self.bits}")
+
+    @property
+    def moments(self) -> int:
+        """How many vectors of state the server optimiser keeps in the model."""
+        return 0
+
+    @property
+    def later_fields(self) -> tuple[str, ...]:
+        """The names of the fields that are set and that rules 6 do not know."""
+        return tuple(name for name, usual in _later_defaults().items() if getattr(self, name) != usual)
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        written = (*_FIRST_FIELDS, *self.later_fields)
+        return {name: value for name, value in Record.document(self).items() if name in written}
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        """Read what `document` wrote; InvalidValueError: it is malformed, or names a default."""
+        named, later = document if isinstance(document, dict) else {}, _later_defaults()
+        read = cls.completed(document, **{name: later[name] for name in later if name not in named})
+        for name in later.keys() & named.keys() - {*read.later_fields}:
+            raise InvalidValueError(
+                f"a configuration has one spelling: leave out {name} if it is the default"
+            )
+        return read
+
+
+def _later_defaults() -> dict[str, Any]:
+    return {field.name: field.default for field in fields(Training) if field.name not in _FIRST_FIELDS}
 
 
 def require_tensors(tensors: tuple[Tensor, ...]) -> None:

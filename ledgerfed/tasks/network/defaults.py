@@ -15,7 +15,6 @@ from ledgerfed.membership.defaults import (
     THETA_SCALE,
     WINDOWS,
     fewest_updates,
-    rules_among,
     updates_among,
 )
 from ledgerfed.protocol.configuration import FederationConfig
@@ -25,6 +24,7 @@ from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import MAX_PAYLOAD_BYTES
+from ledgerfed.protocol.versions import RULES_7
 
 NETWORK_GATES: Final = replace(
     GATES,
@@ -76,7 +76,7 @@ def network_config(
         aggregation=Aggregation(str(NETWORK_RULES[0] if rule is None else rule)),
         exchange=Exchange.VECTOR,
         training=training,
-        rules=rules_among(members),
+        rules=RULES_7.version,
     )
 
 
