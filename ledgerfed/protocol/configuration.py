@@ -425,9 +425,7 @@ class FederationConfig(Document):
         return tuple(index for index, stake in enumerate(self.roster) if stake.size)
 
     def size_of(self, index: int) -> int:
-        """Return a member's size in the roster, or its agreed size in a network; 0 if it has none."""
-        if self.training is not None:
-            return self.training.sizes[index] if index < len(self.training.sizes) else 0
+        """Return a member's size in the roster; 0 if it has none there."""
         return self.roster[index].size if index < len(self.roster) else 0
 
     @property

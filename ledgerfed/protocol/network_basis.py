@@ -138,6 +138,10 @@ class Training(Record):
         if self.bits not in (8, 16):
             raise InvalidValueError(f"a difference has 8 or 16 bits, got {self.bits}")
 
+    def size_of(self, index: int) -> int:
+        """Return a member's agreed size; 0 if it has none."""
+        return self.sizes[index] if index < len(self.sizes) else 0
+
     @property
     def moments(self) -> int:
         """How many vectors of state the server optimiser keeps in the model."""
