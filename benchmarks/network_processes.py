@@ -6,34 +6,45 @@ Linux's /proc.
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import signal
+import subprocess
 import sys
+import tarfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from io import BytesIO
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
-from support.command_line import PROGRAM
-from support.node_processes import Running, called
+from support.command_line import MAIN
+from support.node_processes import Running
+from support.processes import finished
 from support.typed_federation import three_ports
 
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.tasks.network.member import open_network
 
 PATIENCE = 900.0
+HERE = Path(__file__).resolve().parents[1]
 CLIENT = f"{Path(__file__).with_name('network_plain_client.py')}:PlainClient"
 
 
 @contextmanager
-def running_nodes(place: Path, options: Sequence[Mapping[str, object]]) -> Iterator[list[Running]]:
+def running_nodes(
+    place: Path, options: Sequence[Mapping[str, object]], tree: Path = HERE
+) -> Iterator[list[Running]]:
     """Yield the nodes of members whose clients have these `options`; the first one hosts the chain.
 
-    All listen, and all settings are the defaults. Member i has the directory `place`/i.
+    All listen, and all settings are the defaults. Member i has the directory `place`/i. The code is that of
+    the checkout `tree`.
     """
+    program = sys.executable, "-P", "-c", MAIN
+    code = {"PYTHONPATH": f"{tree}{os.pathsep}{tree / 'api'}"}
     file, nodes = place / "federation.toml", []
     founder = "--dir", str(place / "0"), "--file", str(file)
     names = [f"site{index}" for index in range(1, len(options))]
@@ -42,16 +53,23 @@ def running_nodes(place: Path, options: Sequence[Mapping[str, object]]) -> Itera
         own = {"seed": index, **options[index]}
         return ["--client", CLIENT, *(f"--option={key}={value}" for key, value in own.items())]
 
+    def run(*arguments: str) -> str:
+        ended = finished([*program, *arguments], PATIENCE, env=os.environ | code)
+        if ended.returncode:
+            raise SystemExit(ended.stderr)
+        return ended.stdout
+
     try:
-        _run("init", "--name", "benchmark", "--members", str(len(options)), *client(0), "--file", str(file))
+        run("init", "--name", "benchmark", "--members", str(len(options)), *client(0), "--file", str(file))
         address = f'address = "127.0.0.1:{three_ports()}"'
         file.write_text(re.sub(r'(?m)^address = "\S+"', address, file.read_text()))
-        nodes.append(Running(*PROGRAM, "up", *founder, "--json"))
-        lines = _run("invite", *names, *founder, "--json").document["invitations"]
+        nodes.append(Running(*program, "up", *founder, "--json", **code))
+        lines = json.loads(run("invite", *names, *founder, "--json"))["invitations"]
         for index, name in enumerate(names, 1):
             own = "--dir", str(place / str(index)), "--listen", f"127.0.0.1:{three_ports()}"
-            nodes.append(Running(*PROGRAM, "join", lines[name].split()[-1], *client(index), *own, "--json"))
-        _run("approve", *names, "--yes", *founder)
+            invitation = lines[name].split()[-1]
+            nodes.append(Running(*program, "join", invitation, *client(index), *own, "--json", **code))
+        run("approve", *names, "--yes", *founder)
         yield nodes
     finally:
         for pid in [pid for node in nodes if node.process.poll() is None for pid in family(node.process.pid)]:
@@ -94,9 +112,9 @@ def family(pid: int) -> list[int]:
 
 
 def cpu_seconds(pid: int) -> float:
-    """Return the user and system time of all threads of a process."""
+    """Return the user and system time of all threads of a process, and of its children that have ended."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
 def peak_bytes(pid: int) -> int:
@@ -104,8 +122,23 @@ def peak_bytes(pid: int) -> int:
     return 1024 * int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0])
 
 
-def _run(*arguments: str):
-    ended = called(*arguments)
-    if ended.code:
-        raise SystemExit(ended.err)
-    return ended
+def disk_bytes(place: Path) -> int:
+    """Return the size of all files below a directory."""
+    size = 0
+    for folder, _, names in os.walk(place):
+        for name in names:
+            with suppress(FileNotFoundError):
+                size += Path(folder, name).stat().st_size
+    return size
+
+
+def checkout(named: str, place: Path) -> Path:
+    """Return the directory that is `named`, or `place` with the files of that commit."""
+    if Path(named, "ledgerfed").is_dir():
+        return Path(named).resolve()
+    archive = subprocess.run(["git", "-C", str(HERE), "archive", named], capture_output=True, check=False)
+    if archive.returncode:
+        raise SystemExit(f"{named} is neither a checkout of ledgerfed nor a commit of this repository")
+    with tarfile.open(fileobj=BytesIO(archive.stdout)) as files:
+        files.extractall(place, filter="data")
+    return place
