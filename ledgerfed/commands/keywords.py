@@ -148,6 +148,11 @@ class PlanKeywords(TypedDict, total=False):
     top_k: Annotated[float | None, Option("Network: the share of differences to send, such as 0.05.")]
     bits: Annotated[int | None, Option("Network: 8 or 16 bits for each difference.")]
     gossip_steps: Annotated[int | None, Option("Network: how often neighbours average before each round.")]
+    rounds: Annotated[int | None, Option("Network: finish after so many certified rounds; 0: never.")]
+    patience: Annotated[
+        int | None, Option("Network: finish when most members' losses have not fallen for so many rounds.")
+    ]
+    fraction: Annotated[float | None, Option("Network: the share of the members that trains in a round.")]
 
 
 class PredictorKeywords(TypedDict, total=False):

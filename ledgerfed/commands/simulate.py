@@ -85,6 +85,8 @@ def simulate(
     top_k: float | None = None,
     bits: int | None = None,
     gossip_steps: int | None = None,
+    patience: int | None = None,
+    fraction: float | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
 ) -> Simulation:
@@ -126,8 +128,8 @@ def simulate(
         client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
             for 20 rounds. It needs the extra `torch`.
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
-        rule, top_k, bits, gossip_steps, topology, degree: how the Transformer's rounds go, as for
-            `simulate_network`.
+        rule, top_k, bits, gossip_steps, patience, fraction, topology, degree: how the Transformer's rounds
+            go, as for `simulate_network`.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
             there are too few members for an attack or a ledger.
@@ -139,7 +141,14 @@ def simulate(
     require_families(family)
     require_mode(privacy)
     round_options = RoundOptions.chosen(
-        rule=rule, top_k=top_k, bits=bits, gossip_steps=gossip_steps, topology=topology, degree=degree
+        rule=rule,
+        top_k=top_k,
+        bits=bits,
+        gossip_steps=gossip_steps,
+        patience=patience,
+        fraction=fraction,
+        topology=topology,
+        degree=degree,
     )
     play_client = _play_client(client, options, round_options)
     if play_client is not None:

@@ -7,18 +7,25 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import Any, Final, Self
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
-from ledgerfed.protocol.document import Record, field_names
-from ledgerfed.protocol.network_basis import Training, read_network_basis
+from ledgerfed.protocol.document import Record, field_names, unset, without_unset
+from ledgerfed.protocol.network_basis import MAX_ROUNDS, Training, read_network_basis
 from ledgerfed.protocol.rule import NETWORK_RULES
 from ledgerfed.protocol.score import ONE
 
-SHARES: Final = ("top_k", "stale_discount")
+SHARES: Final = ("top_k", "stale_discount", "fraction")
 """People write these as numbers up to 1, and documents have them in Q16."""
-_COUNTS: Final = {"gossip_steps": (0, 64), "stale_rounds": (0, MAX_STALE_ROUNDS)}
+_COUNTS: Final = {
+    "gossip_steps": (0, 64),
+    "stale_rounds": (0, MAX_STALE_ROUNDS),
+    "rounds": (0, MAX_ROUNDS),
+    "patience": (0, MAX_ROUNDS),
+}
+_FIRST_FIELDS: Final = ("rule", "top_k", "bits", "gossip_steps", "stale_rounds", "stale_discount")
+"""A document always has these, and the later fields only if they are set."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +38,9 @@ class NetworkPlan(Record):
     gossip_steps: int | None = None
     stale_rounds: int | None = None
     stale_discount: int | None = None
+    rounds: int | None = None
+    patience: int | None = None
+    fraction: int | None = None
 
     def __post_init__(self) -> None:
         if self.rule is not None and self.rule not in NETWORK_RULES:
@@ -42,6 +52,15 @@ class NetworkPlan(Record):
             if value is not None and (type(value) is not int or not least <= value <= most):
                 raise InvalidValueError(f"{name} is a whole number from {least} to {most}, got {value!r}")
         Record.__post_init__(self)
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return without_unset(Record.document(self), _later_fields())
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        """Read what `document` wrote; InvalidValueError: it is malformed."""
+        return cls.completed(document, **unset(document, _later_fields()))
 
     @classmethod
     def written(cls, given: Mapping[str, Any]) -> NetworkPlan:
@@ -58,6 +77,7 @@ class NetworkPlan(Record):
     def of(cls, config: FederationConfig) -> NetworkPlan:
         """Return the plan that a network's configuration follows."""
         training, gates = config.training or Training(), config.gates
+        later = {name: getattr(training, name) for name in training.later_fields if name in _later_fields()}
         return cls(
             rule=str(config.aggregation.rule),
             top_k=training.top_k,
@@ -65,6 +85,7 @@ class NetworkPlan(Record):
             gossip_steps=training.gossip_steps,
             stale_rounds=gates.stale_rounds,
             stale_discount=gates.stale_discount,
+            **later,
         )
 
     def as_written(self) -> dict[str, Any]:
@@ -99,8 +120,12 @@ def share_of(q16: int) -> float:
     return next(share for digits in range(1, 7) if round((share := round(q16 / ONE, digits)) * ONE) == q16)
 
 
+def _later_fields() -> tuple[str, ...]:
+    return tuple(name for name in field_names(NetworkPlan) if name not in _FIRST_FIELDS)
+
+
 def _share(name: str, value: object) -> int:
-    least = 1 if name == "top_k" else 0
+    least = 0 if name == "stale_discount" else 1
     if isinstance(value, bool) or not isinstance(value, int | float) or not least / ONE <= value <= 1:
         low = "0.00002" if least else "0"
         raise InvalidValueError(f"{name} is a share from {low} to 1, such as 0.05 for 5 %; got {value!r}")

@@ -21,6 +21,7 @@ NETWORK: Final = "network"
 MAX_VALUES: Final = 50_000_000
 MAX_TENSORS: Final = 4096
 MAX_SHARDS: Final = 1024
+MAX_ROUNDS: Final = 1_000_000
 SHARD_SIZE: Final = 1 << 18
 SCALE: Final = 20
 FLOATS: Final = ("float16", "float32", "float64")
@@ -126,12 +127,18 @@ class Training(Record):
     train and average with their neighbours `gossip_steps` times. `sizes` are the members' agreed numbers of
     examples by registry index, where 0 means none. A document has the fields after the first three only if
     they differ from their defaults.
+
+    The training ends after so many certified `rounds`, or when most members' losses have not fallen for
+    `patience` rounds; 0 turns either off. The share `fraction` (Q16) of the members trains in a round.
     """
 
     top_k: Annotated[int, 1, ONE] = ONE
     bits: Annotated[int, 8, 16] = 8
     gossip_steps: Annotated[int, 0, 64] = 0
     sizes: tuple[Annotated[int, 0, MAX_SAMPLES], ...] = ()
+    rounds: Annotated[int, 0, MAX_ROUNDS] = 0
+    patience: Annotated[int, 0, MAX_ROUNDS] = 0
+    fraction: Annotated[int, 1, ONE] = ONE
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)

@@ -22,6 +22,9 @@ _OF_ROUNDS: Final = {
     "gossip_steps": "so many times members train and average with their neighbours before a round",
     "stale_rounds": "a slow member's update still counts so many rounds later",
     "stale_discount": "the factor on its weight for each of them",
+    "rounds": "the training is finished after so many certified rounds",
+    "patience": "or when most members' losses have not fallen for so many rounds",
+    "fraction": "the share of the members that is drawn to train in a round",
 }
 _OF_WINDOWS: Final = {
     "commit_seconds": "the longest wait for updates; nobody can change these three later",

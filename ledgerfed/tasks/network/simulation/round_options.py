@@ -21,20 +21,10 @@ class RoundOptions:
     links: Links
 
     @classmethod
-    def chosen(
-        cls,
-        *,
-        rule: str | None,
-        top_k: float | None,
-        bits: int | None,
-        gossip_steps: int | None,
-        topology: str,
-        degree: int,
-    ) -> RoundOptions:
+    def chosen(cls, *, topology: str, degree: int, **plan: object) -> RoundOptions:
         """Return what these arguments of `simulate_network` ask for; InvalidValueError: one is wrong."""
         links = Links(topology, degree)
-        plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
-        return cls(plan, links)
+        return cls(NetworkPlan.written(plan), links)
 
     def configuration(self, basis: NetworkBasis, members: int) -> FederationConfig:
         """Return a founder's default configuration with the plan; InvalidValueError: they do not fit."""

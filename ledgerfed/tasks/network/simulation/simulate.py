@@ -48,6 +48,8 @@ def simulate_network(
     top_k: float | None = None,
     bits: int | None = None,
     gossip_steps: int | None = None,
+    patience: int | None = None,
+    fraction: float | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
     public: str | os.PathLike[str] | Array | None = None,
@@ -65,6 +67,8 @@ def simulate_network(
         rule: how admitted updates are combined; by default "centered-clipping".
         top_k, bits: the share of its values that an update holds, by default all, in 8 or 16 bits.
         gossip_steps: so many times a round, members first average with their neighbours in the `topology`.
+        patience: end early, once most members' losses have not fallen for so many certified rounds.
+        fraction: the share of the members that is drawn to train in a round; by default all train.
         public: a data set, as a file or an array. Members then distil, and their architectures may differ.
         config: further keys for the clients' `config`.
         timeout: seconds after which a call of a client counts as hanging.
@@ -79,7 +83,14 @@ def simulate_network(
     """
     named = _named(clients)
     chosen = RoundOptions.chosen(
-        rule=rule, top_k=top_k, bits=bits, gossip_steps=gossip_steps, topology=topology, degree=degree
+        rule=rule,
+        top_k=top_k,
+        bits=bits,
+        gossip_steps=gossip_steps,
+        patience=patience,
+        fraction=fraction,
+        topology=topology,
+        degree=degree,
     )
     if type(rounds) is not int or rounds < 1:
         raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")

@@ -67,6 +67,8 @@ def simulate_risk_transformer(
     top_k: float | None = None,
     bits: int | None = None,
     gossip_steps: int | None = None,
+    patience: int | None = None,
+    fraction: float | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
     options: Mapping[str, Any] | None = None,
@@ -82,7 +84,7 @@ def simulate_risk_transformer(
 ) -> RiskTransformerSimulation:
     """Train the Transformer among the members that `member_col` names, with the rounds that real nodes run.
 
-    `rule`, `top_k`, `bits`, `gossip_steps`, `topology` and `degree` are those of `simulate_network`.
+    The arguments from `rule` to `degree` are those of `simulate_network`.
     `options` has `steps`, `batch_size` or `learning_rate`. The other arguments are those of `simulate_risk`;
     docs/transformer.md explains the method.
     Raises:
@@ -93,7 +95,14 @@ def simulate_risk_transformer(
 
     checked_count("rounds", rounds)
     round_options = RoundOptions.chosen(
-        rule=rule, top_k=top_k, bits=bits, gossip_steps=gossip_steps, topology=topology, degree=degree
+        rule=rule,
+        top_k=top_k,
+        bits=bits,
+        gossip_steps=gossip_steps,
+        patience=patience,
+        fraction=fraction,
+        topology=topology,
+        degree=degree,
     )
     schedule = SCHEDULE.chosen(options or {})
     shown = Progress(on_progress, cache)
