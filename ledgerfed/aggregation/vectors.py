@@ -80,7 +80,23 @@ def combined(
     *,
     trim: int | None = None,
 ) -> list[bytes]:
-    """Return the shards of the base model plus the sum of the updates, each times its factor.
+    """Return the shards of the base model plus the `steps` of the updates; raises as that."""
+    moves = steps(basis, updates, factors, read, trim=trim)
+    return [
+        encode_shard(saturated(basis, span, values + move))
+        for span, values, move in zip(basis.spans, model_values(basis, base, read), moves, strict=True)
+    ]
+
+
+def steps(
+    basis: NetworkBasis,
+    updates: Sequence[VectorUpdate],
+    factors: Sequence[int],
+    read: ReadShard,
+    *,
+    trim: int | None = None,
+) -> Iterator[Integers]:
+    """Return for each shard the sum of the updates, each times its factor, int64 [len(span)].
 
     Args:
         factors: one for each update, Q24, from 0 to 1.
@@ -106,10 +122,7 @@ def combined(
         moves = (shard.weighted_sum(by) for shard in _stacks(basis, counted, read))
     else:
         moves = repeat(np.zeros(basis.shard_size, np.int64))
-    return [
-        encode_shard(_saturated(basis, span, values + move[: len(span)]))
-        for span, values, move in zip(basis.spans, model_values(basis, base, read), moves, strict=False)
-    ]
+    return (move[: len(span)] for span, move in zip(basis.spans, moves, strict=False))
 
 
 def _stacks(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShard) -> Iterator[Stack]:
@@ -117,7 +130,7 @@ def _stacks(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShar
     return (stack((next(reader) for reader in readers), len(readers)) for _ in basis.initial)
 
 
-def _saturated(basis: NetworkBasis, span: range, values: Integers) -> Integers:
+def saturated(basis: NetworkBasis, span: range, values: Integers) -> Integers:
     """Return the values at these positions, cut to what a shard and their tensors can hold."""
     cut, most = values.clip(-1 << MODEL_BITS, 1 << MODEL_BITS), LARGEST_FLOAT16 << basis.scale
     for tensor, end in zip(basis.tensors, accumulate(t.size for t in basis.tensors), strict=True):
