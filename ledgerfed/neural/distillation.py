@@ -140,14 +140,14 @@ class DistillingLearner:
     def train(self, vector: Vector, round_number: int) -> Trained:
         """Learn from the predictions `vector` unless they are the genesis, then fit; return the own ones."""
         config = round_config(self._config, round_number)
-        own, examples = self._turns.run("round", lambda: self._train(vector, config))
+        own, examples, metrics = self._turns.run("round", lambda: self._train(vector, config))
         if self._state is not None:
             try:
                 write_arrays(self._state, own.model, private=True)
             except (StoreError, InvalidValueError) as error:
                 raise FitError(str(error)) from error
         self._own = own
-        return Trained(own.predictions.copy(), examples)
+        return Trained(own.predictions.copy(), examples, metrics)
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
         """Return the mean squared distance of predictions from the member's own, over the public set.
@@ -158,7 +158,7 @@ class DistillingLearner:
         loss = float(np.square(vector - own.predictions, dtype=np.float64).mean())
         return Evaluated(loss if np.isfinite(loss) else np.inf, self._shape[0], dict(own.metrics))
 
-    def _train(self, vector: Vector, config: Config) -> tuple[_Own, int]:
+    def _train(self, vector: Vector, config: Config) -> tuple[_Own, int, dict[str, float]]:
         start = self._starting_point(config)
         arrays, distilled = list(start.values()), None
         if vector.any():
@@ -166,9 +166,9 @@ class DistillingLearner:
             self._client.distil(self._public.x.copy(), vector.reshape(self._shape).copy(), config)
             distilled = _like(start, "distil", self._client.get_parameters(config))
             arrays = list(distilled.values())
-        arrays, examples, _ = self._client.fit(_copies(arrays), config)
+        arrays, examples, metrics = self._client.fit(_copies(arrays), config)
         fitted = _like(start, "fit", arrays)
-        return self._measured(distilled or fitted, fitted, config), examples
+        return self._measured(distilled or fitted, fitted, config), examples, metrics
 
     def _trained(self, round_number: int) -> _Own:
         def restore() -> _Own:

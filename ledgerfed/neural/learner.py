@@ -5,7 +5,7 @@ The vector holds the weights of a shared architecture, or predictions on a publi
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeAlias
 
 import numpy as np
@@ -16,10 +16,11 @@ Vector: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Trained:
-    """The vector after local training on so many `examples`."""
+    """The vector after local training on so many `examples`; `metrics` are for the member alone."""
 
     vector: Vector
     examples: int
+    metrics: dict[str, float] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -12,7 +12,7 @@ Rules of error feedback. The residual is what compression has left out so far:
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 import numpy as np
@@ -40,12 +40,20 @@ class NetworkTask:
     """The `training.task.Task` of a member with a `Learner`.
 
     `scoring_failure` says why the member gave no scores in the last round that it was asked to; else None.
+    `on_trained` gets the result of each training, whatever becomes of its update.
     """
 
-    def __init__(self, config: FederationConfig, learner: Learner, store: ShardStore) -> None:
+    def __init__(
+        self,
+        config: FederationConfig,
+        learner: Learner,
+        store: ShardStore,
+        on_trained: Callable[[RoundStart, Trained], None] = lambda _start, _trained: None,
+    ) -> None:
         """Begin without a residual; InvalidValueError: the federation trains no network."""
         self._basis, self._training = _terms(config)
         self._learner, self._store = learner, store
+        self._on_trained = on_trained
         self._compressor = Compressor(self._basis, self._training)
         self._before: tuple[bytes, Vector] | None = None
         self.scoring_failure: str | None = None
@@ -64,6 +72,7 @@ class NetworkTask:
         Raises:
             InvalidValueError: a gate would refuse it, with reason and remedy. The residual stays as it was.
         """
+        self._on_trained(start, trained)
         base, compressor = start.base.hash(), self._compressor_for(start)
         self._before = base, compressor.residual
         try:

@@ -14,6 +14,7 @@ from ledgerfed.node.task import NodeTask
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.released import keep_released
+from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.scoring import OwnLoss, Scoring
 from ledgerfed.tasks.network.shared_learner import SharedLearner
 from ledgerfed.tasks.network.training import Training
@@ -24,13 +25,21 @@ class NodeNetwork(NodeTask):
     """The `NodeTask` of a member that trains a network.
 
     `learner` gets one call at a time. A `scorer` is a second learner on the same data, which evaluates while
-    the first one trains; without it, a long training keeps a validator from scoring.
+    the first one trains; without it, a long training keeps a validator from scoring. `metrics` keeps what
+    both report.
     """
 
-    def __init__(self, node: NodeContext, learner: Learner, scorer: Learner | None = None) -> None:
+    def __init__(
+        self,
+        node: NodeContext,
+        learner: Learner,
+        scorer: Learner | None = None,
+        metrics: MetricsLog | None = None,
+    ) -> None:
         trains = SharedLearner(learner)
         evaluates = trains if scorer is None else SharedLearner(scorer)
         self._node = node
+        self.metrics = metrics or MetricsLog()
         self._training = Training(node, trains)
         self._scoring = Scoring(node, evaluates)
         self._loss = OwnLoss(node, evaluates)
@@ -48,7 +57,7 @@ class NodeNetwork(NodeTask):
         self._training.tell_progress()
         self._loss.follow()
         node.reporter.report_queued()
-        for line in node.fetcher.shards.progress():
+        for line in (*node.fetcher.shards.progress(), *self.metrics.new_notes()):
             node.reporter.report("note", line)
 
     def update(self, start: RoundStart) -> VectorUpdate:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import warnings
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.files import require_spared
+from ledgerfed.measures.round_metrics import standing
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -20,7 +22,9 @@ from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.store import BlobStore
+from ledgerfed.store.metrics import StoredMetrics, read_metrics
 from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
+from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals
 
 if TYPE_CHECKING:
@@ -147,6 +151,21 @@ class NetworkMember(WithoutWithdrawals):
         import pandas as pd
 
         return pd.DataFrame(self.rows(), columns=["round", "model", "admitted", "refused"])
+
+    def history(self, *, mean: bool = False) -> pd.DataFrame:
+        """Return the metrics of the member's `fit` and `evaluate`, a row for each round and stage.
+
+        A simulation's workspace has every member's, and `mean` weights them by their examples.
+        """
+        kept = self._metrics()
+        for note in kept.notes:
+            warnings.warn(note, stacklevel=2)
+        return history_table(kept.entries, self._file().names, mean=mean)
+
+    def _metrics(self) -> StoredMetrics:
+        stored = read_metrics(self.directory)
+        certified = {one.round: one.model for one in self.manifests()}
+        return StoredMetrics(tuple(standing(stored.entries, self.model(0).hash(), certified)), stored.notes)
 
     def _whole(self, number: int | None) -> GlobalModel:
         model = self.model(number)

@@ -10,6 +10,7 @@ from ledgerfed.neural.learner import Learner
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import NodeTask
 from ledgerfed.tasks.network.learner import NodeNetwork
+from ledgerfed.tasks.network.metrics import MetricsLog
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -20,9 +21,10 @@ class NetworkMember:
     learner: Learner
     signer: Signer
     shards: Sequence[bytes] = ()
+    metrics: MetricsLog | None = None
 
     def node_task(self, node: NodeContext) -> NodeTask:
         """Return the task as a node runs it."""
         for shard in self.shards:
             node.ports.blobs.put(shard)
-        return NodeNetwork(node, self.learner)
+        return NodeNetwork(node, self.learner, metrics=self.metrics)

@@ -12,6 +12,7 @@ from ledgerfed.network.links import Links
 from ledgerfed.neural.gossip import Shown, distrusted, gossip
 from ledgerfed.neural.learner import Learner
 from ledgerfed.neural.task import NetworkTask
+from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
@@ -19,6 +20,7 @@ from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.simulation.shards import MemoryShards, sizes_with_shards
+from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.training.task import SatOut
 
 if TYPE_CHECKING:
@@ -30,7 +32,8 @@ class NetworkRun(TaskRun):
     """A run in which members gossip in lockstep with their neighbours in `links`, if `training` says so.
 
     `bytes_sent` has the sizes of the last round's updates with their shards, by index. `shards` keeps the
-    first and the newest model, or with `keep_models` every model, and no update.
+    first and the newest model, or with `keep_models` every model, and no update. Every member evaluates each
+    certified model: `metrics` keeps the results with those of `fit`, and `unmeasured` says who gave none.
     """
 
     def __init__(
@@ -41,20 +44,25 @@ class NetworkRun(TaskRun):
         links: Links | None = None,
         *,
         keep_models: bool = False,
+        metrics: MetricsLog | None = None,
     ) -> None:
         self.shards = MemoryShards(genesis)
         self._genesis = genesis
         self._learners = learners
         self._links = links or Links()
         self._keep_models = keep_models
-        self.members = [NetworkTask(config, learner, self.shards) for learner in learners]
+        self.metrics = metrics or MetricsLog()
+        self.members = [NetworkTask(config, one, self.shards, self.metrics.trained) for one in learners]
         self.bytes_sent: dict[int, int] = {}
         self.unscored: list[SatOut] = []
+        self.unmeasured: list[SatOut] = []
         super().__init__(config, self.members, self.shards)
 
     def next_round(self) -> PlayedRound:
-        """Play a round, and drop the shards that are not kept."""
+        """Play a round, let the members evaluate its model, and drop the shards that are not kept."""
         played = super().next_round()
+        if not played.is_aborted:
+            self._evaluate()
         models = self.models if self._keep_models else [self.models[0], self.models[-1]]
         kept = {digest for model in models for digest in model.shards}
         self.shards.held = {digest: self.shards.held[digest] for digest in kept}
@@ -69,7 +77,7 @@ class NetworkRun(TaskRun):
         from ledgerfed.tasks.network.simulation.nodes import NetworkMember
 
         shards = self._genesis if index == 0 else ()
-        return NetworkMember(name, self._learners[index], signer, shards)
+        return NetworkMember(name, self._learners[index], signer, shards, self.metrics)
 
     def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
         """Return the committee's scores, and note the sizes of the updates and who abstains."""
@@ -111,3 +119,13 @@ class NetworkRun(TaskRun):
                     self.sat_out.append(SatOut(self.round, index, str(error)))
             running = {index: running[index] for index in shown}
         return updates
+
+    def _evaluate(self) -> None:
+        basis, model = self.config.network, self.models[-1]
+        assert basis is not None
+        vector = read_model(basis, model, self.shards.get)
+        for index, learner in enumerate(self._learners):
+            try:
+                self.metrics.evaluated(index, self.round, model.hash(), learner.evaluate(vector, self.round))
+            except FitError as error:
+                self.unmeasured.append(SatOut(self.round, index, str(error)))
