@@ -153,6 +153,15 @@ class PlanKeywords(TypedDict, total=False):
         int | None, Option("Network: finish when most members' losses have not fallen for so many rounds.")
     ]
     fraction: Annotated[float | None, Option("Network: the share of the members that trains in a round.")]
+    optimizer: Annotated[
+        str | None, Option("Network: the server optimiser: fedavg, fedavgm, fedadam, fedyogi or fedadagrad.")
+    ]
+    server_learning_rate: Annotated[float | None, Option("Network: the server optimiser's learning rate.")]
+    server_momentum: Annotated[float | None, Option("Network: the momentum of fedavgm, such as 0.9.")]
+    beta_1: Annotated[float | None, Option("Network: the first moment's decay in fedadam and fedyogi.")]
+    beta_2: Annotated[float | None, Option("Network: the second moment's decay in fedadam and fedyogi.")]
+    tau: Annotated[float | None, Option("Network: what is added to the root of the second moment.")]
+    proximal_mu: Annotated[float | None, Option("Network: the weight of FedProx's term, which clients add.")]
 
 
 class PredictorKeywords(TypedDict, total=False):

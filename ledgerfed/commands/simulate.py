@@ -87,6 +87,12 @@ def simulate(
     gossip_steps: int | None = None,
     patience: int | None = None,
     fraction: float | None = None,
+    optimizer: str | None = None,
+    server_learning_rate: float | None = None,
+    server_momentum: float | None = None,
+    beta_1: float | None = None,
+    beta_2: float | None = None,
+    tau: float | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
 ) -> Simulation:
@@ -130,6 +136,7 @@ def simulate(
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
         rule, top_k, bits, gossip_steps, patience, fraction, topology, degree: how the Transformer's rounds
             go, as for `simulate_network`.
+        optimizer, server_learning_rate, server_momentum, beta_1, beta_2, tau: its server optimiser, likewise.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
             there are too few members for an attack or a ledger.
@@ -147,6 +154,12 @@ def simulate(
         gossip_steps=gossip_steps,
         patience=patience,
         fraction=fraction,
+        optimizer=optimizer,
+        server_learning_rate=server_learning_rate,
+        server_momentum=server_momentum,
+        beta_1=beta_1,
+        beta_2=beta_2,
+        tau=tau,
         topology=topology,
         degree=degree,
     )

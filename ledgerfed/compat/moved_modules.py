@@ -39,7 +39,7 @@ MOVED: Final = {
     "consensus.network": "consensus.vector.decision",
     "consensus.network_direction": "consensus.vector.direction",
     "consensus.network_gates": "consensus.scheme consensus.vector.gates",
-    "consensus.network_weights": "consensus.vector.weights",
+    "consensus.network_weights": "consensus.vector.next_model consensus.vector.weights",
     "consensus.noisy_risk": "consensus.newton.noisy_sums",
     "consensus.regret": "consensus.information.regret",
     "consensus.risk": "consensus.newton.decision",

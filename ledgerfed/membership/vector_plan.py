@@ -10,9 +10,11 @@ from dataclasses import dataclass, replace
 from typing import Any, Final, Self
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.optimizer_plan import DECIMAL_FIELDS, OPTIMIZERS, chosen_optimizer, decimal_text
 from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
 from ledgerfed.protocol.document import Record, field_names, unset, without_unset
 from ledgerfed.protocol.network_basis import MAX_ROUNDS, Training, read_network_basis
+from ledgerfed.protocol.optimizer import FEDAVG, NUMBERS, PROXIMAL_MU, require_number
 from ledgerfed.protocol.rule import NETWORK_RULES
 from ledgerfed.protocol.score import ONE
 
@@ -26,11 +28,13 @@ _COUNTS: Final = {
 }
 _FIRST_FIELDS: Final = ("rule", "top_k", "bits", "gossip_steps", "stale_rounds", "stale_discount")
 """A document always has these, and the later fields only if they are set."""
+TURNED_OFF: Final = {"rounds": 0, "patience": 0, "fraction": 1, "optimizer": FEDAVG, PROXIMAL_MU: 0}
+"""How people write what `NetworkPlan.of` leaves out."""
 
 
 @dataclass(frozen=True, slots=True)
 class NetworkPlan(Record):
-    """How rounds go; None stands for the default, and the `SHARES` are Q16."""
+    """How rounds go; None stands for the default, the `SHARES` are Q16, and the `DECIMAL_FIELDS` text."""
 
     rule: str | None = None
     top_k: int | None = None
@@ -41,6 +45,13 @@ class NetworkPlan(Record):
     rounds: int | None = None
     patience: int | None = None
     fraction: int | None = None
+    optimizer: str | None = None
+    server_learning_rate: str | None = None
+    server_momentum: str | None = None
+    beta_1: str | None = None
+    beta_2: str | None = None
+    tau: str | None = None
+    proximal_mu: str | None = None
 
     def __post_init__(self) -> None:
         if self.rule is not None and self.rule not in NETWORK_RULES:
@@ -51,6 +62,12 @@ class NetworkPlan(Record):
             value = getattr(self, name)
             if value is not None and (type(value) is not int or not least <= value <= most):
                 raise InvalidValueError(f"{name} is a whole number from {least} to {most}, got {value!r}")
+        if self.optimizer is not None and self.optimizer not in OPTIMIZERS:
+            raise InvalidValueError(
+                f"optimizer is one of {', '.join(OPTIMIZERS)}; got {self.optimizer!r:.60}"
+            )
+        for name, text in self._given(DECIMAL_FIELDS).items():
+            require_number(name, text)
         Record.__post_init__(self)
 
     def document(self) -> dict[str, Any]:
@@ -66,7 +83,10 @@ class NetworkPlan(Record):
     def written(cls, given: Mapping[str, Any]) -> NetworkPlan:
         """Return the plan as a person writes it; InvalidValueError: a value has no meaning."""
         shares = {name: _share(name, given[name]) for name in SHARES if given.get(name) is not None}
-        return cls(**{**given, **shares})
+        decimals = {
+            name: decimal_text(name, given[name]) for name in DECIMAL_FIELDS if given.get(name) is not None
+        }
+        return cls(**{**given, **shares, **decimals})
 
     @classmethod
     def taken_from(cls, document: dict[str, Any]) -> NetworkPlan:
@@ -78,6 +98,8 @@ class NetworkPlan(Record):
         """Return the plan that a network's configuration follows."""
         training, gates = config.training or Training(), config.gates
         later = {name: getattr(training, name) for name in training.later_fields if name in _later_fields()}
+        if training.optimizer is not None:
+            later |= {"optimizer": training.optimizer.name, **training.optimizer.numbers}
         return cls(
             rule=str(config.aggregation.rule),
             top_k=training.top_k,
@@ -91,11 +113,20 @@ class NetworkPlan(Record):
     def as_written(self) -> dict[str, Any]:
         """Return the values that are set, as `written` takes them; a share has its fewest digits."""
         found = self._given(field_names(NetworkPlan))
+        found |= {name: float(found[name]) for name in DECIMAL_FIELDS if name in found}
         return found | {name: share_of(found[name]) for name in SHARES if name in found}
+
+    def changed(self, changes: NetworkPlan) -> NetworkPlan:
+        """Return the plan with what `changes` sets; another optimiser does not take this one's numbers."""
+        is_another_optimizer = changes.optimizer not in (None, self.optimizer)
+        dropped: dict[str, Any] = dict.fromkeys(NUMBERS if is_another_optimizer else ())
+        return replace(self, **dropped | changes._given(field_names(NetworkPlan)))
 
     def training(self, usual: Training) -> Training:
         """Return what members do under this plan, and as `usual` where it says nothing."""
-        return replace(usual, **self._given({*field_names(Training)} & {*field_names(NetworkPlan)}))
+        given = self._given({*field_names(Training)} & {*field_names(NetworkPlan)})
+        given["optimizer"] = chosen_optimizer(self.optimizer, self._given(NUMBERS), usual.optimizer)
+        return replace(usual, **given)
 
     def applied(self, config: FederationConfig) -> FederationConfig:
         """Return a configuration with what this plan sets; InvalidValueError: it cannot be."""

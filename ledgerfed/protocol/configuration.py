@@ -28,6 +28,7 @@ from ledgerfed.protocol.model import (
     genesis_model,
     vector_model,
 )
+from ledgerfed.protocol.model_parts import require_optimizable, require_same_method
 from ledgerfed.protocol.network_basis import MAX_VALUES, NetworkBasis, Training, read_network_basis
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
@@ -284,6 +285,7 @@ class FederationConfig(Document):
                 f"{RULES_6.version}; leave it out, or found a new study"
             )
         require_range("the number of agreed sizes", len(training.sizes), 0, self.capacity)
+        require_optimizable(read_network_basis(self.basis), training, self.task_name, self.gates.step_memory)
         if read_network_basis(self.basis).public and (training.top_k < ONE or training.gossip_steps):
             raise InvalidValueError(
                 "members that distil send their predictions whole and do not gossip; leave out top_k and "
@@ -505,7 +507,7 @@ class FederationConfig(Document):
         Raises:
             InvalidValueError: `after` changes a value that the contract or the present model fixes, or
                 introduces another way to weigh updates, which only networks and the first contract allow, or
-                changes the roster otherwise than by sizes of 0.
+                changes the roster otherwise than by sizes of 0, or a network's optimiser or `proximal_mu`.
         """
         takes_new_rules = was_small or (self.rules is None and after.is_unanimous)
         for name in _FIXED:
@@ -513,6 +515,8 @@ class FederationConfig(Document):
             if old != new and not (name == "rules" and takes_new_rules):
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
         require_later_roster(self.roster, after.roster)
+        if self.training is not None and after.training is not None:
+            require_same_method(self.training, after.training)
         before, now = self.aggregation, after.aggregation
         is_free = after.training is not None or rules_of(after, contract) == RULES_1
         if not is_free and (before.rule, before.mixing) != (now.rule, now.mixing):

@@ -15,6 +15,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document, Record, unset, without_unset
 from ledgerfed.protocol.hashing import Hash
 from ledgerfed.protocol.leaf import MAX_SAMPLES
+from ledgerfed.protocol.optimizer import PROXIMAL_MU, ServerOptimizer, require_number
 from ledgerfed.protocol.score import ONE
 
 NETWORK: Final = "network"
@@ -130,6 +131,9 @@ class Training(Record):
 
     The training ends after so many certified `rounds`, or when most members' losses have not fallen for
     `patience` rounds; 0 turns either off. The share `fraction` (Q16) of the members trains in a round.
+
+    The `optimizer` turns the rule's step into the model's move, which every validator computes.
+    `proximal_mu`, as decimal text, is the weight of FedProx's term in the members' losses.
     """
 
     top_k: Annotated[int, 1, ONE] = ONE
@@ -139,11 +143,14 @@ class Training(Record):
     rounds: Annotated[int, 0, MAX_ROUNDS] = 0
     patience: Annotated[int, 0, MAX_ROUNDS] = 0
     fraction: Annotated[int, 1, ONE] = ONE
+    optimizer: ServerOptimizer | None = None
+    proximal_mu: str = "0"
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         if self.bits not in (8, 16):
             raise InvalidValueError(f"a difference has 8 or 16 bits, got {self.bits}")
+        require_number(PROXIMAL_MU, self.proximal_mu)
 
     def size_of(self, index: int) -> int:
         """Return a member's agreed size; 0 if it has none."""
@@ -152,7 +159,7 @@ class Training(Record):
     @property
     def moments(self) -> int:
         """How many vectors of state the server optimiser keeps in the model."""
-        return 0
+        return 0 if self.optimizer is None else self.optimizer.moments
 
     @property
     def later_fields(self) -> tuple[str, ...]:

@@ -30,7 +30,8 @@ from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, mea
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores
 from ledgerfed.consensus.vector.direction import Direction, directions
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.weights import Usual, clipping, for_a_pair, next_shards, usual_of, weighed
+from ledgerfed.consensus.vector.next_model import next_shards
+from ledgerfed.consensus.vector.weights import Usual, clipping, for_a_pair, usual_of, weighed
 from ledgerfed.consensus.weights import influences, require_weight
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak

@@ -1,4 +1,4 @@
-"""Weighs the admitted updates of a network by the federation's rule, and makes the next model of them.
+"""Weighs the admitted updates of a network by the federation's rule.
 
 Rules:
 - an update longer than `trace_cap` times the usual norm is clipped to that length, before the rule sees it;
@@ -21,8 +21,7 @@ from dataclasses import dataclass, replace
 from math import isqrt
 
 from ledgerfed.aggregation.information import ratio_cap
-from ledgerfed.aggregation.stack import FACTOR_ONE
-from ledgerfed.aggregation.vectors import combined, gram, rule_weights
+from ledgerfed.aggregation.vectors import gram, rule_weights
 from ledgerfed.consensus.round_input import Candidate, RoundInput, order_key
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.weights import discounted
@@ -84,18 +83,6 @@ def weighed(
         shares = [part * _earned(given, c, usual) for c, part in zip(voters, parts, strict=True)]
         found = [share * clip // max(1, sum(shares)) for share, clip in zip(shares, clips, strict=True)]
     return {c.index: weight for c, weight in zip(voters, found, strict=True)}, Aggregation(str(rule), hostile)
-
-
-def next_shards(
-    given: RoundInput, candidates: Sequence[Candidate], weights: Mapping[int, int], by: Aggregation
-) -> tuple[bytes, ...]:
-    """Return the shards of the base model moved by the updates with these weights; one must have some."""
-    counted = [c for c in candidates if weights.get(c.index)]
-    trims: Mapping[str, int] = {Rule.MEDIAN: (len(counted) - 1) // 2, Rule.TRIMMED_MEAN: by.hostile}
-    basis = read_network_basis(given.config.basis)
-    updates = [vector_of(c) for c in counted]
-    factors = [weights[c.index] * FACTOR_ONE // ONE for c in counted]
-    return tuple(combined(basis, given.base, updates, factors, given.shard, trim=trims.get(by.rule)))
 
 
 def _tolerated(rule: Rule, n: int) -> int:

@@ -19,7 +19,7 @@ from ledgerfed.files import write_whole
 from ledgerfed.ledger.deployment import KEPT
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.membership.vector_plan import TURNED_OFF, NetworkPlan
 from ledgerfed.neural.client_calls import Array
 from ledgerfed.neural.clients import ClientLearner, basis_of, found
 from ledgerfed.neural.distillation import found_distillation
@@ -122,8 +122,11 @@ def _kept(home: Path) -> NetworkBasis | None:
 
 
 def _tell_differences(file: FederationFile, plan: NetworkPlan, tell: Reporter) -> None:
-    in_force = NetworkPlan.of(file.config).as_written()
+    in_force = {**TURNED_OFF, **NetworkPlan.of(file.config).as_written()}
     for name, value in plan.as_written().items():
-        if value != in_force[name]:
-            remedy = f"`ledgerfed config propose --{name.replace('_', '-')} {value}` changes it"
-            tell("note", f"the settings say {name} = {value}, but {in_force[name]} is in force; {remedy}")
+        now = in_force.get(name, "none")
+        if value != now:
+            needs_new_study = name in ("optimizer", "proximal_mu") or name not in in_force
+            change = f"`ledgerfed config propose --{name.replace('_', '-')} {value}` changes it"
+            remedy = "only a new study changes it" if needs_new_study else change
+            tell("note", f"the settings say {name} = {value}, but {now} is in force; {remedy}")

@@ -25,6 +25,13 @@ _OF_ROUNDS: Final = {
     "rounds": "the training is finished after so many certified rounds",
     "patience": "or when most members' losses have not fallen for so many rounds",
     "fraction": "the share of the members that is drawn to train in a round",
+    "optimizer": "the server optimiser that acts on the rule's step; an epoch may change only its numbers",
+    "server_learning_rate": "the factor on its move",
+    "server_momentum": "the share of its last move that it repeats; 0 is none",
+    "beta_1": "the decay of its first moment",
+    "beta_2": "the decay of its second moment",
+    "tau": "what it adds to the root of that",
+    "proximal_mu": "the weight of FedProx's term; clients get it in `config`, and no epoch changes it",
 }
 _OF_WINDOWS: Final = {
     "commit_seconds": "the longest wait for updates; nobody can change these three later",

@@ -13,6 +13,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.data_use import DataUse
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.vector_plan import NetworkPlan
@@ -83,8 +84,7 @@ class VectorTask(Task):
 
     def succeed(self, request: Request, earlier: NetworkDecisions) -> Proposal:
         """Keep how rounds go; the first values are made anew, as the proposer's `genesis` gives them."""
-        changes = request.options.get("plan", NetworkPlan()).as_written()
-        plan = NetworkPlan.written(earlier.plan.as_written() | changes)
+        plan = earlier.plan.changed(request.options.get("plan", NetworkPlan()))
         proposal = self.propose(replace(request, options={**request.options, "plan": plan}))
         measured = decisions_of(proposal.founder)
         decisions = replace(
@@ -125,7 +125,10 @@ class VectorTask(Task):
     @contextmanager
     def learner(self, site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
         site = replace(site, source=site.source.resolved(), modalities=resolved_places(site.modalities))
-        with self.learners(site, config.name, read_network_basis(config.basis)) as learners:
+        client = replace(site.client, config={**site.client.config, **proximal_keys(config.training)})
+        with self.learners(
+            replace(site, client=client), config.name, read_network_basis(config.basis)
+        ) as learners:
             yield lambda node: NodeNetwork(node, Gossiping(node, learners.trainer), learners.scorer)
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.client_calls import Array
@@ -25,7 +26,7 @@ from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
@@ -50,6 +51,13 @@ def simulate_network(
     gossip_steps: int | None = None,
     patience: int | None = None,
     fraction: float | None = None,
+    optimizer: str | None = None,
+    server_learning_rate: float | None = None,
+    server_momentum: float | None = None,
+    beta_1: float | None = None,
+    beta_2: float | None = None,
+    tau: float | None = None,
+    proximal_mu: float | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
     public: str | os.PathLike[str] | Array | None = None,
@@ -69,6 +77,9 @@ def simulate_network(
         gossip_steps: so many times a round, members first average with their neighbours in the `topology`.
         patience: end early, once most members' losses have not fallen for so many certified rounds.
         fraction: the share of the members that is drawn to train in a round; by default all train.
+        optimizer: "fedavgm", "fedadam", "fedyogi" or "fedadagrad" acts on the rule's step; by default none.
+        server_learning_rate, server_momentum, beta_1, beta_2, tau: its numbers, by default Flower's.
+        proximal_mu: the weight of FedProx's term, which `fit` finds in its `config`.
         public: a data set, as a file or an array. Members then distil, and their architectures may differ.
         config: further keys for the clients' `config`.
         timeout: seconds after which a call of a client counts as hanging.
@@ -89,6 +100,13 @@ def simulate_network(
         gossip_steps=gossip_steps,
         patience=patience,
         fraction=fraction,
+        optimizer=optimizer,
+        server_learning_rate=server_learning_rate,
+        server_momentum=server_momentum,
+        beta_1=beta_1,
+        beta_2=beta_2,
+        tau=tau,
+        proximal_mu=proximal_mu,
         topology=topology,
         degree=degree,
     )
@@ -101,6 +119,7 @@ def simulate_network(
             "the nodes of a workspace train one after the other, and cannot gossip; leave out workspace or "
             "gossip_steps, or run real nodes"
         )
+    config = {**(config or {}), **proximal_keys(chosen.plan.training(Training()))}
     basis, genesis, learners = _founded(named, public, config, timeout)
     run = NetworkRun(chosen.configuration(basis, len(named)), [*learners.values()], genesis, chosen.links)
     directory = None if workspace is None else Path(workspace)
