@@ -40,9 +40,9 @@ class NodeNetwork(NodeTask):
         evaluates = trains if scorer is None else SharedLearner(scorer)
         self._node = node
         self.metrics = metrics or MetricsLog()
-        self._training = Training(node, trains)
+        self._training = Training(node, trains, self.metrics)
         self._scoring = Scoring(node, evaluates)
-        self._loss = OwnLoss(node, evaluates)
+        self._loss = OwnLoss(node, evaluates, self.metrics)
         self._opened_at = b""
         self.pacing: Pacing = Pacing(node)
 

@@ -17,6 +17,7 @@ from ledgerfed.node.context import NodeContext
 from ledgerfed.node.pacing import Pace, Stopwatch
 from ledgerfed.node.work import PendingError
 from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
 from ledgerfed.tasks.network.training import Drafts
 
@@ -99,10 +100,11 @@ class Scoring:
 
 
 class OwnLoss:
-    """Reports the loss of the newest certified model; a member that is busy leaves models out."""
+    """Keeps and reports the loss of the newest certified model; a member that is busy leaves models out."""
 
-    def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
+    def __init__(self, node: NodeContext, learner: SharedLearner, metrics: MetricsLog | None = None) -> None:
         self._node = node
+        self._metrics = metrics or MetricsLog()
         self._session = LearnerSession(learner)
         self._begun = b""
         self._job: tuple[int, Future[Evaluated]] | None = None
@@ -136,9 +138,13 @@ class OwnLoss:
         model = node.archive.model(done.model)
         shards = node.fetcher.shards
         if shards.has_all(model.shards, "the model"):
-            job = node.work.start(
-                lambda: self._session.evaluate(read_model(basis, model, shards.get), done.round)
-            )
+
+            def evaluate() -> Evaluated:
+                found = self._session.evaluate(read_model(basis, model, shards.get), done.round)
+                self._metrics.evaluated(node.index, done.round, done.model, found)
+                return found
+
+            job = node.work.start(evaluate)
             self._begun = done.model
             self._job = (done.round, job)
 

@@ -21,6 +21,7 @@ from ledgerfed.node.shards import Shards
 from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate, decode_vector
+from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
 from ledgerfed.training.task import RoundStart
 
@@ -48,12 +49,13 @@ class Drafts:
 class Training:
     """A member's one training, from its start until its update is opened or dropped."""
 
-    def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
+    def __init__(self, node: NodeContext, learner: SharedLearner, metrics: MetricsLog | None = None) -> None:
         self._node = node
         self._chain = node.chain
         self._drafts = node.ports.blobs.drafts()
         self._session = LearnerSession(learner)
-        self._task = NetworkTask(node.chain.config, self._session, Drafts(self._drafts, node.fetcher.shards))
+        store = Drafts(self._drafts, node.fetcher.shards)
+        self._task = NetworkTask(node.chain.config, self._session, store, (metrics or MetricsLog()).trained)
         self._watch = Stopwatch(node.work.clock)
         self._start: RoundStart | None = None
         self._job: Future[VectorUpdate] | None = None
