@@ -11,6 +11,7 @@ import numpy as np
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.neural.client_calls import Array, CheckedClient, Config
 from ledgerfed.neural.learner import Evaluated, Trained, Vector
+from ledgerfed.neural.running_statistics import marked
 from ledgerfed.neural.time_limit import Turns
 from ledgerfed.neural.vectors import model_shards
 from ledgerfed.protocol.hashing import keccak
@@ -18,6 +19,7 @@ from ledgerfed.protocol.network_basis import (
     MAX_VALUES,
     SCALE,
     SHARD_SIZE,
+    VARIANCE,
     NetworkBasis,
     Tensor,
     require_tensors,
@@ -90,7 +92,7 @@ class ClientLearner:
             )
 
     def _train(self, vector: Vector, config: Config) -> Trained:
-        arrays, examples, _ = self._client.fit(to_arrays(self._tensors, vector), config)
+        arrays, examples, metrics = self._client.fit(to_arrays(self._tensors, vector), config)
         _require_shapes("fit", self._tensors, arrays)
         trained = vector.astype(np.float32)
         for tensor, part, array in zip(self._tensors, _parts(self._tensors, trained), arrays, strict=True):
@@ -99,7 +101,8 @@ class ClientLearner:
                 require_finite(
                     "fit", tensor.name, part, "lower the learning rate, or look for gaps in the data"
                 )
-        return Trained(trained, examples)
+                _require_no_negative_variance("fit", tensor, part)
+        return Trained(trained, examples, metrics)
 
 
 def found(
@@ -125,6 +128,7 @@ def basis_of(
     try:
         tensors = tuple(Tensor(name, array.shape, array.dtype.name) for name, array in named.items())
         require_tensors(tensors)
+        tensors = marked(tensors, list(named.values()))
         shards = model_shards(_initial(tensors, list(named.values())), shard_size, SCALE)
         return NetworkBasis(tensors, tuple(map(keccak, shards)), shard_size, SCALE, builtin=builtin), shards
     except InvalidValueError as error:
@@ -156,12 +160,21 @@ def _initial(tensors: Sequence[Tensor], arrays: Sequence[Array]) -> Vector:
     for tensor, part, array in zip(tensors, _parts(tensors, vector), arrays, strict=True):
         _put(part, array)
         require_finite("get_parameters", tensor.name, part, "initialise it, or leave a constant mask out")
+        _require_no_negative_variance("get_parameters", tensor, part)
         if not tensor.is_trained and np.abs(part).max(initial=0) >= _EXACT_INTEGERS:
             raise FitError(
                 f"the client's {tensor.name!r} holds {array.flat[np.abs(part).argmax()]}, and integers must "
                 f"be below {_EXACT_INTEGERS:,}; leave that array out"
             )
     return vector
+
+
+def _require_no_negative_variance(method: str, tensor: Tensor, values: Vector) -> None:
+    if tensor.statistic == VARIANCE and values.min(initial=0) < 0:
+        raise FitError(
+            f"the client's {method} returned {values.min():g} in {tensor.name!r}, which counts as a running "
+            "variance; return the variance as it was measured, or give parameter_names that say what it is"
+        )
 
 
 def _parts(tensors: Sequence[Tensor], vector: Vector) -> list[Vector]:

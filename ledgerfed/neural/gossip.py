@@ -6,6 +6,7 @@ The method follows He, Karimireddy and Jaggi, "Byzantine-robust decentralized le
   own and its neighbours' differences. After the last step it trains once more, and commits that result;
 - a neighbour counts as at most a radius away. The radius is the lower median of the neighbours' distances,
   and at most REACH times the member's own training step, which no neighbour can choose;
+- a running variance that the neighbours would take below zero stays the member's own;
 - what is no difference of this model counts as absent, and so does a neighbour whose update the last
   certified round refused, or that has no influence. One that lies in gossip alone is only clipped.
 
@@ -25,7 +26,8 @@ from ledgerfed.aggregation.differences import decode_difference
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.neural.learner import Learner, Trained, Vector
-from ledgerfed.neural.vectors import Compressor
+from ledgerfed.neural.running_statistics import as_members_see
+from ledgerfed.neural.vectors import Compressor, moved
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
@@ -46,8 +48,10 @@ def gossip(learner: Learner, basis: NetworkBasis, training: Training, base: Vect
     for _ in range(training.gossip_steps):
         trained = learner.train(vector, number).vector
         own = trained - base
-        heard = yield tuple(Compressor(basis, replace(training, top_k=ONE)).shards(own))
-        vector = trained + pull(basis, own, heard, REACH * _norm(trained - vector))
+        heard = yield tuple(Compressor(basis, replace(training, top_k=ONE)).shards(own, base))
+        vector = moved(
+            as_members_see(basis), trained, pull(basis, own, heard, REACH * _norm(trained - vector))
+        )
     return learner.train(vector, number)
 
 

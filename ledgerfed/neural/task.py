@@ -5,6 +5,7 @@ Rules of error feedback. The residual is what compression has left out so far:
   had before. Otherwise the part of that training which it did not send would count twice;
 - after validators found its update harmful the residual is dropped: it holds the rest of that update. After
   any other refusal, or a missed round, what was sent is lost and the residual stays;
+- running statistics have none (`neural.vectors.Compressor`);
 - members that distil keep none: their next difference from the consensus holds what was left out;
 - it is not stored, so a restart loses it, and with it at most a few rounds' small values.
 """
@@ -23,7 +24,7 @@ from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.neural.learner import Learner, ShardStore, Trained, Vector
 from ledgerfed.neural.scoring import scores_of_losses
-from ledgerfed.neural.vectors import Compressor, read_difference, read_model
+from ledgerfed.neural.vectors import Compressor, moved, read_difference, read_model
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.manifest import Reason
@@ -77,7 +78,8 @@ class NetworkTask:
         self._before = base, compressor.residual
         try:
             with np.errstate(over="ignore", invalid="ignore"):  # the compressor names such a value
-                shards = compressor.shards(trained.vector - self.base_vector(start))
+                vector = self.base_vector(start)
+                shards = compressor.shards(trained.vector - vector, vector)
             examples, hashes = min(max(0, trained.examples), MAX_SAMPLES), tuple(map(self._store.put, shards))
             update = VectorUpdate(start.config.schema, base, examples, self._basis.size, hashes)
             return unless_refused(start, update, self._store.get)
@@ -112,10 +114,9 @@ class NetworkTask:
             raise FitError("evaluate gives no finite loss for the certified model; check the member's data")
         after = {}
         for candidate in others:
-            moved = read_difference(self._basis, vector_of(candidate), given.shard)
-            moved += base
+            vector = moved(self._basis, base, read_difference(self._basis, vector_of(candidate), given.shard))
             try:
-                after[candidate.index] = self._learner.evaluate(moved, number).loss
+                after[candidate.index] = self._learner.evaluate(vector, number).loss
             except FitError as error:
                 self._learner.evaluate(base, number)  # raises too if the client is at fault, not the update
                 after[candidate.index] = np.inf

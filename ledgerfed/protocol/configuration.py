@@ -205,7 +205,7 @@ class FederationConfig(Document):
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
     name: str
     basis: bytes
-    width: Annotated[int, 2, MAX_VALUES]
+    width: Annotated[int, 1, MAX_VALUES]
     depth: Annotated[int, 0, MAX_DEPTH]
     committee: tuple[int, ...]
     min_updates: int
@@ -279,6 +279,7 @@ class FederationConfig(Document):
     def _require_rule_for(self, training: Training) -> None:
         self.aggregation.require_for_networks()
         later = (*training.later_fields, *(["step_memory"] if self.gates.step_memory else []))
+        later += read_network_basis(self.basis).later_features
         if later and self.rules is None:
             raise InvalidValueError(
                 f"{later[0]} needs rules {RULES_7.version}, and {self.name!r} was founded under rules "

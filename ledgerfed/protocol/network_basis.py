@@ -6,6 +6,7 @@ is cut into shards of `shard_size` values; the last one may be shorter.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, fields
 from functools import lru_cache
 from math import prod
@@ -27,17 +28,23 @@ SHARD_SIZE: Final = 1 << 18
 SCALE: Final = 20
 FLOATS: Final = ("float16", "float32", "float64")
 DTYPES: Final = (*FLOATS, "int8", "int16", "int32", "int64", "uint8", "bool")
-_OPTIONAL: Final = ("public", "builtin")
+MEAN: Final = "mean"
+VARIANCE: Final = "variance"
+_OPTIONAL: Final = ("public", "builtin", "pinned")
 _FIRST_FIELDS: Final = ("top_k", "bits", "gossip_steps")
 
 
 @dataclass(frozen=True, slots=True)
 class Tensor(Record):
-    """One array of a model; `dtype` is its type in the members' clients."""
+    """One array of a model; `dtype` is its type in the members' clients.
+
+    `statistic` is MEAN or VARIANCE for a running statistic, which members measure and do not descend on.
+    """
 
     name: str
     shape: tuple[Annotated[int, 0, MAX_VALUES], ...]
     dtype: str = "float32"
+    statistic: str | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -50,6 +57,11 @@ class Tensor(Record):
             raise InvalidValueError(
                 f"the tensor {self.name!r} has the type {self.dtype!r:.40}; use one of {', '.join(DTYPES)}"
             )
+        if self.is_statistic and not (self.statistic in (MEAN, VARIANCE) and self.is_trained):
+            raise InvalidValueError(
+                f"a running statistic is a {MEAN} or a {VARIANCE} in floating point, and {self.name!r} is a "
+                f"{self.statistic!r:.40} in {self.dtype}"
+            )
 
     @property
     def size(self) -> int:
@@ -61,6 +73,20 @@ class Tensor(Record):
         """Whether rounds change it; counters and masks keep the founder's values."""
         return self.dtype in FLOATS
 
+    @property
+    def is_statistic(self) -> bool:
+        """Whether it is a running statistic, such as batch norm keeps."""
+        return self.statistic is not None
+
+    def document(self) -> Any:
+        """Return the JSON object; it has `statistic` only if that is set."""
+        return without_unset(Record.document(self), ("statistic",))
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        """Read what `document` wrote."""
+        return cls.completed(document, **unset(document, ("statistic",)))
+
 
 @dataclass(frozen=True, slots=True)
 class NetworkBasis(Document):
@@ -68,7 +94,8 @@ class NetworkBasis(Document):
 
     `initial` are the hashes of the genesis model's shards. With `public`, the SHA-256 of a public data set,
     members distil: the one tensor holds predictions on that set. `builtin` describes the built-in
-    Transformer and its inputs as JSON text, if members train that and no client of their own.
+    Transformer and its inputs as JSON text, if members train that and no client of their own. `pinned`
+    is the SHA-256 of the frozen weights that every member must have and that do not travel. No rule reads it.
     """
 
     CONSTANTS: ClassVar = {"task": NETWORK}
@@ -78,6 +105,7 @@ class NetworkBasis(Document):
     scale: Annotated[int, 8, 30] = SCALE
     public: Hash | None = None
     builtin: str | None = None
+    pinned: Hash | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -103,15 +131,39 @@ class NetworkBasis(Document):
     @property
     def frozen(self) -> tuple[range, ...]:
         """The positions of the tensors that rounds do not change."""
+        return self.positions(lambda tensor: not tensor.is_trained)
+
+    @property
+    def statistics(self) -> tuple[range, ...]:
+        """The positions of the running statistics."""
+        return self.positions(lambda tensor: tensor.is_statistic)
+
+    @property
+    def variances(self) -> tuple[range, ...]:
+        """The positions of the running variances."""
+        return self.positions(lambda tensor: tensor.statistic == VARIANCE)
+
+    @property
+    def later_features(self) -> tuple[str, ...]:
+        """What it has that rules 6 do not know, in words."""
+        found = {
+            "a tensor that is marked as a running statistic": bool(self.statistics),
+            "a pinned frozen part": self.pinned is not None,
+            "a model with one floating-point value": sum(t.size for t in self.tensors if t.is_trained) == 1,
+        }
+        return tuple(what for what, is_there in found.items() if is_there)
+
+    def positions(self, is_chosen: Callable[[Tensor], bool]) -> tuple[range, ...]:
+        """Return the positions of each chosen tensor in the vector."""
         found, start = [], 0
         for tensor in self.tensors:
-            if not tensor.is_trained:
+            if is_chosen(tensor):
                 found.append(range(start, start + tensor.size))
             start += tensor.size
         return tuple(found)
 
     def document(self) -> Any:
-        """Return the JSON object; it has `public` and `builtin` only if they are set."""
+        """Return the JSON object; it has `public`, `builtin` and `pinned` only if they are set."""
         return without_unset(Document.document(self), _OPTIONAL)
 
     @classmethod
@@ -195,8 +247,8 @@ def require_tensors(tensors: tuple[Tensor, ...]) -> None:
             f"the model has {size:,} values in {len(tensors):,} tensors, and the limits are {MAX_VALUES:,} "
             f"and {MAX_TENSORS:,}; return only the layers that you train"
         )
-    if sum(tensor.size for tensor in tensors if tensor.is_trained) < 2:
-        raise InvalidValueError("the model has fewer than two floating-point values; return its weights")
+    if not any(tensor.size for tensor in tensors if tensor.is_trained):
+        raise InvalidValueError("the model has no floating-point value; return its weights")
     if len({tensor.name for tensor in tensors}) < len(tensors):
         raise InvalidValueError("two tensors of the model have the same name; give each its own")
 
