@@ -181,7 +181,7 @@ def test_calls_from_two_threads_do_not_overlap():
     [
         ([], "has no parameters"),
         ([np.broadcast_to(np.float32(0), MAX_VALUES + 1)], "50,000,001 values, and the limit is 50,000,000"),
-        ([np.arange(3)], "fewer than two floating-point values"),
+        ([np.arange(3)], "has no floating-point value"),
         ([np.array([0, -np.inf])], "-inf in '0'"),
         ([np.zeros(2), np.array(2**24 + 1)], "'1' holds 16777217"),
         ([np.zeros(2), np.zeros(2, np.uint64)], "the type 'uint64'"),
