@@ -83,7 +83,8 @@ class Floats:
         return found
 
     def _aligned(self, top: Integers) -> Integers:
-        return self.mantissas << np.maximum(self.exponents - top + _GUARD, 0)
+        shifts: Integers = np.maximum(self.exponents - top + _GUARD, 0)
+        return self.mantissas << shifts
 
 
 def from_integers(values: Integers, exponents: Integers | int) -> Floats:
@@ -118,4 +119,5 @@ def _rounded(values: Integers, exponents: Integers, bits: int) -> Floats:
 
 def _half_even(values: Integers, shifts: Integers) -> Integers:
     """Return `values / 2^shifts`, rounded half to even; each shift is at least 1."""
-    return values + (1 << shifts - 1) - 1 + (values >> shifts & 1) >> shifts
+    found: Integers = values + (1 << shifts - 1) - 1 + (values >> shifts & 1) >> shifts
+    return found
