@@ -42,7 +42,7 @@ def optimized(
     optimizer = RoundOptimizer.of(training.optimizer, round_number)
     state, spans = ModelParts.of(basis, training, base).moments, basis.spans
     ends = np.array([0, *accumulate(tensor.size for tensor in basis.tensors)], np.int64)
-    are_statistics = np.array([False for tensor in basis.tensors], np.bool_)
+    are_statistics = np.array([tensor.is_statistic for tensor in basis.tensors], np.bool_)
     rows = []
     for at, (span, values, step) in enumerate(
         zip(spans, model_values(basis, base, read), steps, strict=True)
