@@ -25,6 +25,7 @@ from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.task import Recorder, Seat, Task, refuse_options
+from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
 from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
 from ledgerfed.tasks.network.founding import Genesis, in_scratch, with_basis
@@ -32,6 +33,7 @@ from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork
 from ledgerfed.tasks.network.lines import network_text, without_rounds
 from ledgerfed.tasks.network.member import kept_blobs, open_network
+from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.record import NetworkRecord
 from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
@@ -129,20 +131,22 @@ class VectorTask(Task):
         with self.learners(
             replace(site, client=client), config.name, read_network_basis(config.basis)
         ) as learners:
-            yield lambda node: NodeNetwork(node, Gossiping(node, learners.trainer), learners.scorer)
+            metrics = MetricsLog(site.home)
+            yield lambda node: NodeNetwork(node, Gossiping(node, learners.trainer), learners.scorer, metrics)
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         del config
         return NetworkRecord(site.home, seat)
 
     def files(self, home: Path) -> Iterable[Path]:
-        return home / CERTIFIED, home / OWN_MODEL
+        return home / CERTIFIED, home / OWN_MODEL, home / METRICS
 
     def kept_blobs(self, home: Path) -> Iterable[bytes]:
         return kept_blobs(home)
 
     def describe_files(self, names: Sequence[str]) -> Iterable[str]:
-        return ["the member's own model"] if OWN_MODEL in names else []
+        words = {OWN_MODEL: "the member's own model", METRICS: "the metrics of its client"}
+        return [kind for name, kind in words.items() if name in names]
 
     def require_movable(self, config: FederationConfig) -> None:
         raise ConfigurationError(

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.network.links import DEGREE, FULL
@@ -34,8 +35,12 @@ from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.tasks.network.history import history_table
+from ledgerfed.tasks.network.metrics import MetricsLog
+from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
+from ledgerfed.training.task import SatOut
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -64,6 +69,7 @@ def simulate_network(
     config: Mapping[str, Any] | None = None,
     timeout: float | None = None,
     workspace: str | os.PathLike[str] | None = None,
+    mlflow: str | None = None,
     on_round: Callable[[int, list[Array]], None] | None = None,
     on_progress: Callable[[str], None] | None = None,
 ) -> NetworkSimulation:
@@ -84,6 +90,7 @@ def simulate_network(
         config: further keys for the clients' `config`.
         timeout: seconds after which a call of a client counts as hanging.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
+        mlflow: the URL of an MLflow server, or "sqlite:///mlflow.db"; it gets the metrics of each round.
         on_round: gets the number and the parameters of each certified round.
         on_progress: is told each round; by default a terminal shows them.
 
@@ -121,24 +128,31 @@ def simulate_network(
         )
     config = {**(config or {}), **proximal_keys(chosen.plan.training(Training()))}
     basis, genesis, learners = _founded(named, public, config, timeout)
-    run = NetworkRun(chosen.configuration(basis, len(named)), [*learners.values()], genesis, chosen.links)
     directory = None if workspace is None else Path(workspace)
-    with progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell:
+    agreed = chosen.configuration(basis, len(named))
+    run = NetworkRun(agreed, [*learners.values()], genesis, chosen.links, metrics=MetricsLog(directory))
+    with (
+        recording(run.metrics, [*named], workspace=directory, mlflow=mlflow) as record,
+        progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell,
+    ):
         announce = announcing(tell, rounds)
 
         def watch(played: PlayedRound, model: GlobalModel, read: ReadShard) -> None:
+            record(played)
             announce(played, model, read)
             if on_round is not None and not played.is_aborted:
                 on_round(played.number, to_arrays(basis.tensors, read_model(basis, model, read)))
 
         played = play_task(run, Until(rounds=rounds), watch, workspace=directory, names=[*named])
-    notes = tuple(_notes([*named], played))
+    notes = (*_notes([*named], played, run.unmeasured), *run.metrics.notes())
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     for note in notes:
         warnings.warn(note, stacklevel=2)
     notes += lighter_updates(played.decided, lambda index: repr([*named][index]))
-    return NetworkSimulation(basis, learners, played, (*notes, *caveats(run.config)))
+    certified = {one.round: one.model for one in played.decided}
+    metrics = standing(run.metrics.entries(), run.config.genesis_model().hash(), certified)
+    return NetworkSimulation(basis, learners, played, (*notes, *caveats(run.config)), metrics)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -152,6 +166,7 @@ class NetworkSimulation:
     _learners: Mapping[str, Learner]
     _played: PlayedRounds
     notes: tuple[str, ...]
+    _metrics: Sequence[RoundMetrics] = ()
 
     def __repr__(self) -> str:
         return (
@@ -205,6 +220,13 @@ class NetworkSimulation:
                 own = {"member": name, "loss": one.loss, "examples": one.examples}
                 rows.append(own | {key: value for key, value in one.metrics.items() if key not in own})
         return pd.DataFrame(rows)
+
+    def history(self, *, mean: bool = False) -> pd.DataFrame:
+        """Return the metrics of `fit`, and of `evaluate` on each certified model, by round and member.
+
+        With `mean`, a row has their means over the members, weighted by examples, as Flower reports them.
+        """
+        return history_table(self._metrics, self.members, mean=mean)
 
     def verdicts(self) -> pd.DataFrame:
         """Return a row for each member and certified round: verdict, weight, reputation and bytes sent."""
@@ -269,14 +291,19 @@ def _founded(
     return basis, shards, {**students}
 
 
-def _notes(names: Sequence[str], played: PlayedRounds) -> Iterator[str]:
-    """Yield who sent no update or no scores, who was refused, and which rounds were aborted."""
+def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatOut] = ()) -> Iterator[str]:
+    """Yield who sent no update, no scores or no metrics, who was refused, and which rounds were aborted."""
     yield from absences(names, played.sat_out, ())
     rounds: dict[tuple[str, str], list[str]] = {}
     silent = {(one.round, one.index) for one in played.sat_out}
     for one in played.unscored:
         if (one.round, one.index) not in silent:
             rounds.setdefault((f"{names[one.index]!r} gave no scores in", one.why), []).append(str(one.round))
+    told = {(one.index, one.why) for one in (*played.sat_out, *played.unscored)}
+    for one in unmeasured:
+        if (one.index, one.why) not in told:
+            who = f"{names[one.index]!r} did not evaluate the model of"
+            rounds.setdefault((who, one.why), []).append(str(one.round))
     for done in played.rounds:
         if isinstance(done.result, str):
             rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
