@@ -221,7 +221,7 @@ $(CLIENTS): tests/clients/package-lock.json $(PROGRAMS)
 # Servers get the versions that the tests have. extras.txt holds all of demo.txt, and torch.txt all of extras.txt.
 update: test-locks
 	$(COMPILE) pyproject.toml $(EXTRAS) --constraints $(LOCKS)/test.txt --output-file $(LOCKS)/extras.txt
-	$(COMPILE) pyproject.toml requirements/torch.in $(EXTRAS) --extra torch --extra timm \
+	$(COMPILE) pyproject.toml requirements/torch.in $(EXTRAS) --extra torch --extra timm --extra mlflow \
 		--constraints $(LOCKS)/extras.txt --output-file $(LOCKS)/torch.txt
 
 test-locks: $(UV)

@@ -39,13 +39,14 @@ def test_nothing_is_imported_that_only_the_tests_install(names) -> None:
     wanted = [*declared(), *(one for extra in (*SERVERS_EXTRAS, "compare") for one in declared(extra))]
     known = {module.partition(".")[0] for one in wanted for module in modules_of(one.name)}
     known |= {"ledgerfed", "ledgerfed_api", "chain_devnet", "studies", "_typeshed", *sys.stdlib_module_names}
-    known |= {"torch", "polars"}  # an extra that the tests lack; a library whose frames a caller may bring
+    known |= {"torch", "mlflow"}  # extras that the tests lack
+    known |= {"polars"}  # a library whose frames a caller may bring
     assert {name.partition(".")[0] for name in names} - known == set()
 
 
 @pytest.mark.parametrize(
     ("lock", "extras"),
-    [("demo", ()), ("extras", SERVERS_EXTRAS), ("torch", (*SERVERS_EXTRAS, "torch", "timm"))],
+    [("demo", ()), ("extras", SERVERS_EXTRAS), ("torch", (*SERVERS_EXTRAS, "torch", "timm", "mlflow"))],
 )
 def test_a_servers_lock_has_its_extras_in_the_versions_that_are_tested(lock, extras) -> None:
     versions, tested = locked(lock), locked("test")

@@ -99,12 +99,15 @@ def by_round(entries: Iterable[RoundMetrics]) -> dict[tuple[int, str], list[Roun
 
 
 def weighted_means(entries: Sequence[RoundMetrics]) -> dict[str, float]:
-    """Return each metric's mean over the entries that have it, weighted by their examples."""
+    """Return each metric's mean over the entries that have it, weighted by their examples if any has."""
     means = {}
     for name in metric_names(entries):
-        having = [one for one in entries if name in one.values and one.examples > 0]
+        having = [one for one in entries if name in one.values]
         total = sum(one.examples for one in having)
-        means[name] = sum(one.examples / total * one.values[name] for one in having) if having else math.nan
+        shares = [one.examples / total if total else 1 / len(having) for one in having]
+        means[name] = sum(
+            share * one.values[name] for share, one in zip(shares, having, strict=True) if share
+        )
     return means
 
 

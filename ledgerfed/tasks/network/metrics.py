@@ -53,9 +53,8 @@ class MetricsLog:
     def losses(self, member: int, certified: Mapping[int, bytes]) -> dict[int, float]:
         """Return a member's loss by round, oldest first, for those `certified` models that it evaluated."""
         own = (one for one in self.entries() if (one.member, one.stage) == (member, EVALUATE))
-        found = {
-            one.round: one.values.get(LOSS, math.inf) for one in own if certified.get(one.round) == one.model
-        }
+        standing = (one for one in own if certified.get(one.round) == one.model)
+        found = {one.round: one.values[LOSS] for one in standing if LOSS in one.values}
         return dict(sorted(found.items()))
 
     def trained(self, start: RoundStart, trained: Trained) -> None:
@@ -71,8 +70,11 @@ class MetricsLog:
         self._add(entry)
 
     def evaluated(self, member: int, number: int, model: bytes, found: Evaluated) -> None:
-        """Keep what a member measured of the `model` that the round with this `number` certified."""
-        values = {LOSS: found.loss}
+        """Keep what a member measured of the `model` that the round with this `number` certified.
+
+        A loss of NaN says that the client has none.
+        """
+        values = {} if math.isnan(found.loss) else {LOSS: found.loss}
         for name, value in found.metrics.items():
             if name != LOSS:
                 values[name] = value
