@@ -2826,6 +2826,10 @@ def check_charter(config, chain, charter, later):
     same("the study's chain, name and task", about, [proposal[key] for key in ("chain_id", "name", "task")])
     if "roster" in config:
         same("the stakes of the roster", config["roster"], [one["stake"] for one in approvals])
+    if "training" in config:
+        stated = [one["stake"]["size"] if one["stake"] else 0 for one in approvals]
+        agreed = [size * (size <= 2 * sorted(stated)[(len(stated) - 1) // 2]) for size in stated]
+        same("the first agreed sizes", config["training"].get("sizes", []), agreed if any(agreed) else [])
     owners = [event["owner"] for event in events if event["name"] == "OwnershipTransferred"]
     same("the first owner", owners[0], chain["contract"])
     owner = None

@@ -2,7 +2,8 @@
 
 Rules:
 - the charter is the blob that the configuration names, so the study's transcript begins with it;
-- its members, name, task and stakes are those with which the contract began;
+- its members, name, task and stakes are those with which the contract began, and a network's first sizes
+  follow from the stakes (`protocol.sizes`);
 - the contract began as its own owner, and until a quorum names another, only a quorum changes it;
 - later answers are founding members' own, but no certificate covers them: an exporter can leave one out.
 
@@ -24,6 +25,7 @@ from ledgerfed.protocol.charter import Answer, Charter, SignedAnswer, Stance
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.sizes import founding_sizes
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.events import (
     EpochProposed,
@@ -147,6 +149,9 @@ def check_charter(
         )
     if config.roster and config.roster != tuple(one.answer.stake for one in charter.approvals):
         raise VerificationError("the roster has other stakes than the members signed with their approvals")
+    if config.training is not None:
+        stated = founding_sizes(one.answer.stake for one in charter.approvals)
+        same("the first agreed sizes, which follow from the approvals,", config.training.sizes, stated)
     if not founded.contract.quorum_governs:
         raise VerificationError(f"no quorum can govern a study on contract {founded.contract.version}")
     same("the first owner, which must be the contract itself,", founded.owner, study.contract)

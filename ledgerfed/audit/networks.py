@@ -6,9 +6,11 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict, dataclass
 from typing import Any, Final
 
+from ledgerfed.audit.network_members import NetworkMemberFigures
 from ledgerfed.audit.round_checks import RoundDocuments
 from ledgerfed.consensus import needed_shards
 from ledgerfed.consensus.history import held_openings
+from ledgerfed.measures.network_sizes import MemberSize, sizes_listed
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
@@ -120,11 +122,13 @@ class AdmittedUpdate:
 
 @dataclass(frozen=True, slots=True)
 class NetworkFigures:
-    """A network federation's `design`, its last `model`, and all admitted `updates`, oldest first."""
+    """A network federation's `design`, its last `model`, all admitted `updates`, oldest first, and
+    the figures of its `members`."""
 
     design: Design
     model: GlobalModel
     updates: tuple[AdmittedUpdate, ...]
+    members: tuple[NetworkMemberFigures, ...] = ()
 
     @property
     def sent_bytes(self) -> int:
@@ -159,12 +163,19 @@ class NetworkFigures:
             "sent_bytes": self.sent_bytes,
             "float32_bytes": self.float32_bytes,
             "updates": [*map(asdict, self.updates)],
+            "members": plain(self.members),
         }
 
     def lines(self) -> Iterator[str]:
         """Yield what the text report says besides the lines of the rounds and its notes."""
         yield f"the members train {self.design.subject}"
         yield from (f"{name}: {words}" for name, words in self.design.facts)
+        if any(member.size for member in self.members):
+            sizes = (MemberSize(f"member {member.node}", member.size) for member in self.members)
+            yield f"agreed sizes: {sizes_listed([*sizes])}"
+        for member in self.members:
+            for epoch in member.sized_by_owner:
+                yield f"epoch {epoch}: the owner changed the size of member {member.node} without a vote"
         for one in self.stale:
             yield (
                 f"round {one.round}: the update of member {one.node} was {_counted(one.staleness, 'model')} "

@@ -26,7 +26,7 @@ from ledgerfed.audit.study_sections import study_sections
 from ledgerfed.audit.sums import reputation_words
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.measures.figures import NO_DEVICE
-from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.measures.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
@@ -69,7 +69,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         sums=report.privacy and sum_sections(report.privacy, name),
         study=report.study and study_sections(report.study, name),
         trained=report.network and network_sections(report.network.design, report.network.traffic),
-        lighter=lighter_updates(report.manifests, name),
+        lighter=lighter_updates(report.manifests, name, ON_NODES),
         stale=sorted(stale.items()),
         reliability=reputation_words(config),
         by_test=_by_test(report),

@@ -21,7 +21,7 @@ from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
 from ledgerfed.measures.defence_notes import by_index, notes_on
 from ledgerfed.measures.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
-from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.measures.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
@@ -374,7 +374,7 @@ class AuditReport:
             "statements": [s.document() for s in self.statements],
             "notes": list(self.notes),
             "claims": plain(self.claims),
-            "lighter_updates": [*lighter_updates(self.manifests, by_index)],
+            "lighter_updates": [*lighter_updates(self.manifests, by_index, ON_NODES)],
             "scores": plain(self.scores),
             "personal_data": plain(self.personal_data),
             **{key: found.document() for key, found in figures.items() if found is not None},
@@ -393,7 +393,7 @@ class AuditReport:
         results = "results" if self.config is None else words_of(self.config).results
         for summary in self.rounds:
             yield _round_line(summary, sums.get(summary.number), results)
-        yield from lighter_updates(self.manifests, by_index)
+        yield from lighter_updates(self.manifests, by_index, ON_NODES)
         for dispute in self.disputes:
             what = f"dispute in block {dispute.block}: {dispute.fault} of round {dispute.round}"
             yield f"{what}: {dispute.consequence()}"

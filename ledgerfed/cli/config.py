@@ -44,6 +44,7 @@ def config_show(
 
     Example: ledgerfed config show
     """
+    from ledgerfed.membership.network_sizes import sizes_in_force
     from ledgerfed.membership.stakes import sizes_in_words
 
     stands = founded(directory)
@@ -57,6 +58,8 @@ def config_show(
         lines.append("sizes        each member states its own when it joins, which changes the hash")
     elif config.roster and stands is not None:
         lines.append(f"sizes        {sizes_in_words(config, stands.names)}")
+    elif stands is not None:
+        lines += _labelled("sizes", sizes_in_force(stands))
     emit(document, as_json=as_json, lines=[f"{config.name}, {what}", *lines, last])
 
 
@@ -89,6 +92,12 @@ def config_propose(
     stale_discount: Annotated[
         float | None, typer.Option(help="Network: the factor on its weight for each of them.")
     ] = None,
+    size: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME=N", help="Network: agree that N examples of a member count, 0 for none; repeatable."
+        ),
+    ] = None,
     **given: Unpack[PlanKeywords],
 ) -> None:
     """Change rules, keys or members, or vote for it.
@@ -100,17 +109,21 @@ def config_propose(
     Example: ledgerfed config propose next.json
 
     Example: ledgerfed config propose --top-k 0.05 --gossip-steps 2
+
+    Example: ledgerfed config propose --size south=50000
     """
+    from ledgerfed.membership.network_sizes import named_sizes
     from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.runtime.members.governance import propose_file, propose_plan
 
     plan = NetworkPlan.written({**given, "stale_rounds": stale_rounds, "stale_discount": stale_discount})
-    if (following is None) == (plan == NetworkPlan()):
+    sizes = named_sizes(size or ())
+    if (following is None) == (plan == NetworkPlan() and not sizes):
         raise ConfigurationError(
             "name either the next federation file, or a network's settings such as --rule"
         )
     if following is None:
-        moved = propose_plan(directory, plan, rpc)
+        moved = propose_plan(directory, plan, rpc, sizes)
     else:
         moved = propose_file(directory, following, rpc)
     tell_moved(moved, as_json=as_json)

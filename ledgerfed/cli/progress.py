@@ -27,7 +27,7 @@ PLAIN: Final = frozenset(
         *("round", "forecast", "note", "no forecast", "no news", "old rows", "left out", "drift"),
         *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed", "terms"),
         *("anchor", "no anchor", "rewritten", "newton step", "converged", "loss", "late", "gossip", "refit"),
-        "test",
+        *("test", "sizes"),
     }
 )
 """The steps that a member hears of; programs hear of all."""

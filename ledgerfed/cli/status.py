@@ -28,6 +28,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 
     Example: ledgerfed status --study sepsis
     """
+    from ledgerfed.membership.network_sizes import member_sizes
     from ledgerfed.membership.secure_settings import mode_of
     from ledgerfed.runtime.health.status import read_status
     from ledgerfed.store.study_folders import is_study
@@ -56,6 +57,10 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     if roster := found.file.config.roster:
         pairs = zip(found.file.names, roster, strict=False)
         document["roster"] = [{"member": name, **stake.document()} for name, stake in pairs]
+    if sizes := [*member_sizes(found.file).values()]:
+        document["sizes"] = [
+            {"member": one.name, "agreed": one.agreed, "stated": one.stated} for one in sizes
+        ]
     if found.studies or task == CONSORTIUM:
         document["studies"] = [one.document() for one in found.studies]
     of_fit: list[str] = []
@@ -110,6 +115,7 @@ def _studies(found: Status) -> Iterator[str]:
 
 
 def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False) -> Iterator[str]:
+    from ledgerfed.membership.network_sizes import sizes_in_force
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.membership.stakes import sizes_in_words
     from ledgerfed.network.peers_note import awaits_batch, sitting_out
@@ -127,6 +133,7 @@ def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = Fa
         yield f"It trains {model_in_words(file.config.network)}, by the rule {file.config.aggregation.rule}."
     if file.config.roster:
         yield f"The members' sizes: {sizes_in_words(file.config, file.names)}."
+    yield from (f"Sizes: {line}." for line in sizes_in_force(file))
     if file.config.has_sums:
         yield f"Privacy is {'; '.join(promises(file.config))}."
     if node is None:

@@ -139,6 +139,13 @@ class ClientKeywords(TypedDict, total=False):
             settings={"metavar": "FILE"},
         ),
     ]
+    size: Annotated[
+        int | None,
+        Option(
+            "Network: your number of training examples, which all members see; the Transformer counts its "
+            "own. Statistics: a public bound on your rows."
+        ),
+    ]
 
 
 class PlanKeywords(TypedDict, total=False):

@@ -93,6 +93,7 @@ def simulate(
     beta_1: float | None = None,
     beta_2: float | None = None,
     tau: float | None = None,
+    sizes: Mapping[Any, int] | str | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
 ) -> Simulation:
@@ -134,8 +135,8 @@ def simulate(
         client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
             for 20 rounds. It needs the extra `torch`.
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
-        rule, top_k, bits, gossip_steps, patience, fraction, topology, degree: how the Transformer's rounds
-            go, as for `simulate_network`.
+        rule, top_k, bits, gossip_steps, patience, fraction, sizes, topology, degree: how the Transformer's
+            rounds go, as for `simulate_network`.
         optimizer, server_learning_rate, server_momentum, beta_1, beta_2, tau: its server optimiser, likewise.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
@@ -160,6 +161,7 @@ def simulate(
         beta_1=beta_1,
         beta_2=beta_2,
         tau=tau,
+        sizes=sizes,
         topology=topology,
         degree=degree,
     )
@@ -237,6 +239,8 @@ def _play_client(
 
 def _require_no_round_options(round_options: RoundOptions) -> None:
     given = round_options.plan.as_written()
+    if round_options.sizes is not None:
+        given["sizes"] = round_options.sizes
     if round_options.links.topology != FULL:
         given["topology"] = round_options.links.topology
     if round_options.links.degree != DEGREE:

@@ -6,6 +6,7 @@ Rules:
   least number of members in a sum never falls by itself;
 - two or three members name rules 7, and keep them if more join. Their secure sums have all of them;
 - under the scheme `sum` stakes follow `membership.stakes`, and f stays below half the members in a sum;
+- a member of a network that leaves loses its agreed size, and a new key keeps it;
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
 - every node derives the same rules from the same members, so votes for a change add up.
@@ -23,7 +24,7 @@ from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, rules_among
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_defaults import HOLDERS
-from ledgerfed.membership.stakes import stakes_among, with_roster
+from ledgerfed.membership.stakes import agreed_sizes, stakes_among, with_roster, with_sizes
 from ledgerfed.membership.task import task_of_federation
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT, Change
@@ -43,6 +44,8 @@ def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationCon
     if config.roster:
         stakes = stakes_among(config, members)
         return with_roster(config, stakes, committee[: _most_seats(sum(stake.size > 0 for stake in stakes))])
+    if sizes := agreed_sizes(config):
+        config = with_sizes(config, [size * (index in present) for index, size in enumerate(sizes)])
     return task_of_federation(config).resized(config, committee, members=len(present), places=len(members))
 
 
@@ -68,7 +71,7 @@ def as_registered(file: FederationFile, members: Sequence[bytes], config: Federa
     """Return the file with the members and the configuration of another epoch; who is new has no name."""
     known = [*file.members, *[Peer(VACANT)] * len(members)]
     peers = tuple(
-        peer if peer.address == address else Peer(address, name=peer.name)
+        peer if peer.address == address else Peer(address, name=peer.name, stake=peer.stake)
         for peer, address in zip(known, members, strict=False)
     )
     return replace(file, configuration=config, members=peers)
@@ -164,7 +167,7 @@ def with_new_key(file: FederationFile, index: int, peer: Peer) -> FederationFile
     _require_unused(file, peer)
     if index >= len(file.members):
         raise ConflictError(f"there is no member {index}")
-    renewed = replace(peer, name=file.members[index].name, stake=None)
+    renewed = replace(peer, name=file.members[index].name, stake=file.members[index].stake)
     return replace(file, members=(*file.members[:index], renewed, *file.members[index + 1 :]))
 
 

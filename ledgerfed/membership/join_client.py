@@ -30,6 +30,7 @@ from ledgerfed.membership.join_server import (
     NO_CHAIN,
     ONE_PORT,
     PATH,
+    TAKES_SIZES,
     TOKEN_HEADER,
 )
 from ledgerfed.membership.settings import Settings
@@ -51,7 +52,8 @@ ANSWER_SECONDS: Final = 10.0
 class Welcome:
     """A door's answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
     and the federation file once the partner is a member. `keeper` is the address of who has answered.
-    `fixed` is set once the roster of a federation on the scheme `sum` is. `is_one_port` is as in `Host`."""
+    `fixed` is set once the members' sizes are. `is_one_port` is as in `Host`. A door that `takes_sizes` is
+    that of a network before its founding."""
 
     state: str
     decisions: Settings
@@ -60,6 +62,7 @@ class Welcome:
     keeper: bytes = b""
     fixed: FixedStake | None = None
     is_one_port: bool = False
+    takes_sizes: bool = False
 
     @property
     def anchor_url(self) -> str:
@@ -113,6 +116,7 @@ def _ask_at(
     decided = settings_class(said.get("decisions"))
     fixed = FixedStake.from_document(said.pop(FIXED)) if FIXED in said else None
     is_one_port = said.pop(ONE_PORT, False) is True
+    takes_sizes = said.pop(TAKES_SIZES, False) is True
     if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
         raise NewerVersionError(
             f"the inviter runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
@@ -121,7 +125,8 @@ def _ask_at(
     chain = "" if said["chain"] == NO_CHAIN else str(said["chain"])
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
     decisions = decided.from_document(said["decisions"])
-    return Welcome(str(said["state"]), decisions, chain, file, invitation.founder, fixed, is_one_port)
+    state, keeper = str(said["state"]), invitation.founder
+    return Welcome(state, decisions, chain, file, keeper, fixed, is_one_port, takes_sizes)
 
 
 def require_named(task: object, named: str | None) -> None:

@@ -47,6 +47,8 @@ INVITED, ASKED, APPROVED, MEMBER = "invited", "asked", "approved", "member"
 ANSWER_KEYS: Final = ("state", "decisions", "chain", "federation")
 FIXED: Final = "fixed"
 """A further key, once a federation on the scheme `sum` is founded; no release without it can join one."""
+TAKES_SIZES: Final = "takes_sizes"
+"""The key that a network's answers have until the founding; an earlier release's door refuses a stake."""
 ONE_PORT: Final = "one_port"
 """A further key if the federation's addresses are one ports; no release without it reaches such a door."""
 NO_CHAIN, NO_ANCHOR_CHAIN = "none; give your own with --rpc", "http://"
@@ -105,6 +107,8 @@ class Host:
         }
         if (fixed := FixedStake.of(file, name)) is not None:
             said[FIXED] = fixed.document()
+        if file is None and self.decisions.agrees_on_sizes:
+            said[TAKES_SIZES] = True
         if self.is_one_port:
             said[ONE_PORT] = True
         return write_answer(self.signer, question, said)

@@ -21,6 +21,7 @@ from ledgerfed.errors import ConflictError, InvalidValueError
 from ledgerfed.membership.epochs import change_to, require_holders, with_new_key, with_newcomer, without_place
 from ledgerfed.membership.federation_file import FederationFile, is_name
 from ledgerfed.membership.invitation import fingerprint
+from ledgerfed.membership.network_sizes import change_in_words
 from ledgerfed.membership.owner_limits import needs_quorum
 from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import document_hash
@@ -149,9 +150,10 @@ class Amendment(Record):
     after: int
     file: FederationFile
 
-    def words(self, _file: FederationFile) -> str:
+    def words(self, file: FederationFile) -> str:
         rules, present = to_hex(self.file.config.hash())[:10], ", ".join(self.file.places)
-        return f"begin epoch {self.after + 1} with the rules {rules} and the members {present}"
+        sizes = "".join(f" ({one})" for one in change_in_words(file, self.file))
+        return f"begin epoch {self.after + 1} with the rules {rules} and the members {present}{sizes}"
 
     def command(self, _file: FederationFile) -> str:
         return "ledgerfed config propose"
@@ -201,7 +203,8 @@ def label(motion: Motion) -> str:
 def is_up_to_owner(motion: Motion, file: FederationFile, owner: bytes) -> bool:
     """Return whether the owner's vote is enough.
 
-    The motion takes neither its power nor its key's place, and cannot help it to read hidden updates.
+    The motion takes neither its power nor its key's place, changes no agreed size, and cannot help it to
+    read hidden updates.
     """
     with suppress(ConflictError, InvalidValueError):  # one that cannot be carried out has a remark
         if needs_quorum(file, motion.applied(file)):

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.sizes import require_size
 
 TRANSFORMER: Final = "transformer"
 """What `--client` calls the built-in model."""
@@ -31,7 +32,7 @@ class OwnClient:
     `client` is `file.py:name` or `module:name`, or TRANSFORMER. It runs under the
     interpreter `python`, in the folder `workdir`, for at most `time_limit` seconds a call. `options` are the
     keywords of the function that makes it, and `config` is given to its methods, as a Flower server's is.
-    `public` is the member's copy of the data set for distillation.
+    `public` is the member's copy of the data set for distillation. `size` is what it states as its size.
     """
 
     client: str | None = None
@@ -41,6 +42,7 @@ class OwnClient:
     config: Mapping[str, Any] = field(default_factory=dict)
     workdir: str | None = None
     public: str | None = None
+    size: int | None = None
 
     def __post_init__(self) -> None:
         for name in _TEXTS:
@@ -55,6 +57,8 @@ class OwnClient:
         limit = self.time_limit
         if limit is not None and not (type(limit) in (int, float) and 0 < limit < 1e6):
             raise InvalidValueError(f"time_limit is a number of seconds below a million, got {limit!r}")
+        if self.size is not None:
+            require_size("size", self.size)
         for name in _TABLES:
             if not isinstance(table := getattr(self, name), Mapping) or not _is_plain(table):
                 raise InvalidValueError(
@@ -70,11 +74,12 @@ class OwnClient:
         options: Mapping[str, Any] | None,
         config: Mapping[str, Any] | None,
         public: str | os.PathLike[str] | None,
+        size: int | None = None,
     ) -> OwnClient:
         """Return what the arguments of a command say; paths among the `options` become texts."""
         given = {k: os.fspath(v) if isinstance(v, os.PathLike) else v for k, v in (options or {}).items()}
         python, public = (None if path is None else os.fspath(path) for path in (python, public))
-        return cls(client, python, time_limit, given, config or {}, None, public)
+        return cls(client, python, time_limit, given, config or {}, None, public, size)
 
     @property
     def is_empty(self) -> bool:

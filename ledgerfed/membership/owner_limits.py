@@ -1,10 +1,14 @@
-"""What the owner of a federation with secure sums may not change alone.
+"""What the owner of a federation with secure sums, or of a network, may not change alone.
 
 The contract lets it. But with keys of its own as holders or in a roster, with holders of its choice, or with
 fewer of either, it could read updates. So commands ask for a quorum's votes, and after an epoch that had none
 each member sends nothing until its operator accepts (`membership.consent`). Only other holders need no vote:
 that is how a federation which has lost its quorum goes on. Two or three members lose it with any key, so
 their owner needs no vote to remove or replace one either.
+
+With a network's agreed sizes the owner could give itself most of the weight, by raising its own or by
+lowering the others'. So commands ask for a quorum's votes on any change of a size; an audit names one that
+had none.
 """
 
 from __future__ import annotations
@@ -14,6 +18,7 @@ from itertools import pairwise
 
 from ledgerfed.membership.defaults import hostile_bound
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.network_sizes import changed_sizes
 from ledgerfed.protocol.canonical import document_hash
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
@@ -24,6 +29,8 @@ from ledgerfed.replay.epochs import Epoch
 
 def needs_quorum(before: FederationFile, after: FederationFile) -> bool:
     """Return whether only a quorum may lead from one federation file to the next."""
+    if changed_sizes(before, after):
+        return True
     has_lost_a_key = before.config.is_unanimous and bool({*before.addresses} - {*after.addresses, VACANT})
     if before.config.privacy is None or has_lost_a_key:
         return False

@@ -72,6 +72,11 @@ class Settings(Record):
         """
         raise NotImplementedError(f"{type(self).__name__} must define `configuration`")
 
+    @property
+    def agrees_on_sizes(self) -> bool:
+        """Whether founding members may state sizes as those of a network do (`protocol.sizes`)."""
+        return False
+
     def task_name(self, inputs: Settings | None = None) -> str:
         """Return the task that runs these settings, on the files of the task of `inputs` if given."""
         del inputs

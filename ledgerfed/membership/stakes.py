@@ -1,8 +1,10 @@
-"""The members' stakes in a federation on the scheme `sum`: their public sizes, from joining to leaving.
+"""The members' stakes on the schemes `sum` and `vector`: their public sizes, from joining to leaving.
 
 Rules:
 - a founding member states its stake when it asks to join, and the founder copies it into the roster;
-- a later member has size 0, since a sum with one more member would show that member by difference;
+  In a network it may state none; `protocol.sizes` says which sizes are agreed, and the file keeps the stated;
+- a later member has size 0, since a sum with one more member would show that member by difference. In a
+  network a quorum can then vote for any size, and the owner alone for none (`membership.network_sizes`);
 - a member that leaves gets size 0, and keeps what it has said on a restart;
 - a member with a new key keeps its stake.
 
@@ -21,6 +23,7 @@ from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.sizes import founding_sizes, listed
 from ledgerfed.protocol.totals import Stake
 
 IN_NO_SUM: Final = Stake(0)
@@ -28,22 +31,28 @@ IN_NO_SUM: Final = Stake(0)
 
 @dataclass(frozen=True, slots=True)
 class FixedStake(Record):
-    """What an invitee hears once the roster is fixed: the `configuration` in force, and its `stake` there."""
+    """What an invitee hears once sizes are fixed: the `configuration` in force, and its `stake` there."""
 
     configuration: FederationConfig
     stake: Stake
 
     @classmethod
     def of(cls, file: FederationFile | None, name: str) -> FixedStake | None:
-        """Return it for the invitee of a name; None before the founding, and under other schemes."""
-        if file is None or not file.config.roster:
+        """Return it for the invitee of a name; None before the founding, and where nobody has a size."""
+        if file is None or not (file.config.roster or agreed_sizes(file.config)):
             return None
         return cls(file.config, stake_at(file.config, file.places.get(name)))
 
 
 def stake_at(config: FederationConfig, index: int | None) -> Stake:
     """Return the stake at a registry index; who has no place in the roster is in no sum."""
-    return IN_NO_SUM if index is None or index >= len(config.roster) else config.roster[index]
+    stakes = config.roster or (*map(Stake, agreed_sizes(config)),)
+    return IN_NO_SUM if index is None or index >= len(stakes) else stakes[index]
+
+
+def agreed_sizes(config: FederationConfig) -> tuple[int, ...]:
+    """Return a network's agreed sizes by registry index; none under another scheme."""
+    return () if config.training is None else config.training.sizes
 
 
 def with_roster(
@@ -55,12 +64,20 @@ def with_roster(
     return replace(config, roster=roster, min_updates=summands, committee=committee)
 
 
+def with_sizes(config: FederationConfig, sizes: Sequence[int]) -> FederationConfig:
+    """Return a network's configuration with these agreed sizes, by registry index."""
+    assert config.training is not None
+    return replace(config, training=replace(config.training, sizes=listed(sizes)))
+
+
 def founding_roster(config: FederationConfig, members: Sequence[Peer]) -> FederationConfig:
     """Return a planned configuration with the stakes that the founding members have stated, if it has any.
 
     Raises:
-        ConfigurationError: a member has stated none.
+        ConfigurationError: a member of a sum has stated none.
     """
+    if config.training is not None:
+        return with_sizes(config, founding_sizes(peer.stake for peer in members))
     if not config.roster:
         return config
     for peer in members:
@@ -70,6 +87,11 @@ def founding_roster(config: FederationConfig, members: Sequence[Peer]) -> Federa
                 "`ledgerfed join` again, or found in a new --dir"
             )
     return with_roster(config, filter(None, (peer.stake for peer in members)), config.committee)
+
+
+def as_filed(config: FederationConfig, peer: Peer) -> Peer:
+    """Return a founding member's row of the federation file; only a network's keeps the stated stake."""
+    return replace(peer, stake=None) if config.training is None else peer
 
 
 def stakes_among(config: FederationConfig, members: Sequence[bytes]) -> tuple[Stake, ...]:
@@ -92,8 +114,13 @@ def sizes_in_words(config: FederationConfig, names: Sequence[str]) -> str:
     )
 
 
-def own_stake_in_words(stake: Stake) -> str:
+def own_stake_in_words(stake: Stake, *, of_network: bool = False) -> str:
     """Return what a member is told of its own stake."""
+    if of_network:
+        return (
+            f"you state the size {stake.size:,}, which all members and auditors see: up to so many of your "
+            "examples count. A size above twice the members' median needs their vote"
+        )
     if not stake.size:
         return (
             "your size is 0, because the roster was fixed at the founding: your node checks the sums and "

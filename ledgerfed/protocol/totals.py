@@ -18,6 +18,7 @@ from typing import Annotated, Any, ClassVar, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.model import TOTALS, GlobalModel, document_model
 from ledgerfed.protocol.sums import Signed
 
@@ -45,12 +46,12 @@ Size = Annotated[int, 0, MAX_SIZE]
 
 @dataclass(frozen=True, slots=True)
 class Stake(Record):
-    """A member has at most `size` rows; with 0 it is in no sum.
+    """A member has at most `size` rows; with 0 it is in no sum. In a network, it has so many examples.
 
     With `allows_restart`, the others may begin the plan again if it leaves, which can show its own figures.
     """
 
-    size: Size
+    size: Annotated[int, 0, MAX_SAMPLES]
     allows_restart: bool = False
 
 

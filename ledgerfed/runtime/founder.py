@@ -69,7 +69,7 @@ def run_founder(
     if decisions.privacy is not None or founder.client is not None or stake is not None:
         _tell_terms(home, decisions, tell)
     if stake is not None:
-        tell("size", own_stake_in_words(stake), **stake.document())
+        tell("size", own_stake_in_words(stake, of_network=decisions.agrees_on_sizes), **stake.document())
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     remember_founders(home, founder)
     port = opened_port(

@@ -26,7 +26,7 @@ from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.objections import with_time_to_object
 from ledgerfed.membership.plain_rules import plain_configuration
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.stakes import founding_roster, sizes_in_words
+from ledgerfed.membership.stakes import as_filed, founding_roster, sizes_in_words
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
@@ -61,13 +61,13 @@ def found(
 ) -> None:
     """Deploy the contract, and write the federation file into the founder's directory.
 
-    `pace` is the chain's time between blocks in seconds. `stake` is the founder's own under the scheme `sum`.
+    `pace` is the chain's time between blocks in seconds. `stake` is what the founder states of itself.
     """
     signer, chain, decisions = own_signer(home), JsonRpc(rpc), founder.decisions
     url = peer_url(founder.serving(NODE_PORT))
     members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched, stake), *guests)
     config = founding_roster(decisions.configuration(len(members), pace), members)
-    members = tuple(replace(peer, stake=None) for peer in members)
+    members = tuple(as_filed(config, peer) for peer in members)
     if chain_host(home) is not None:
         config = replace(config, windows=with_time_to_object(config.windows, pace))
     addresses = tuple(peer.address for peer in members)

@@ -18,6 +18,7 @@ from ledgerfed.membership.invitation import Invitation, fingerprint, node_docume
 from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
 from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.network_sizes import giants_shown, require_sizes_as_shown
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
 from ledgerfed.membership.stakes import own_stake_in_words, require_as_stated, stake_at
@@ -164,10 +165,15 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     require_table_spared(home, partner.source.place, *partner.modalities.values(), task=task)
     site = _newcomers_site(home, partner, tell)
     task.check(site, welcome.decisions)
-    asked = task.stake(site, welcome.decisions) if welcome.fixed is None else None
-    stake = asked if welcome.fixed is None else welcome.fixed.stake
+    is_network = promised.training is not None
+    is_stating = welcome.takes_sizes if is_network else welcome.fixed is None
+    asked = task.stake(site, welcome.decisions) if is_stating else None
+    stake = asked if welcome.fixed is None or is_network else welcome.fixed.stake
     if stake is not None:
-        tell("size", own_stake_in_words(stake), **stake.document())
+        tell("size", own_stake_in_words(stake, of_network=is_network), **stake.document())
+    for giant in giants_shown(promised):
+        tell("warning", giant)
+    sizes_shown = None if welcome.fixed is None else promised
     signer = own_signer(home)
     url = None if listen is None else peer_url(listen)
     node = Peer(signer.address, url, tls=TlsKey(signer).vouched, stake=asked)
@@ -179,7 +185,9 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     welcome, file = _await_seat(ask_to_join, invitation.founder, control)
     require_as_shown(promised, file.config)
     tell_caveats(tell, file.config)  # said only if it differs from what was promised
-    if stake is not None:
+    if is_network:
+        require_sizes_as_shown(file, signer.address, stated=asked, shown=sizes_shown)
+    elif stake is not None:
         _require_stake(stake, file, signer.address, tell)
     TermsFile(home).join(MemberTerms.of(promised).stricter(MemberTerms.of(file.config)))
     write_federation_file(home / FOUNDED, file)

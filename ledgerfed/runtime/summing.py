@@ -8,7 +8,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Final
@@ -132,6 +132,7 @@ class SummingTask(Task):
         return totals_of(plan, progress_of(self.kept_model(home)))
 
     def _valid(self, client: OwnClient) -> OwnClient:
+        """Return the client with `--size` as its option `size`; InvalidValueError: an option is wrong."""
         for name, value in client.options.items():
             if name not in self.OPTIONS:
                 raise InvalidValueError(
@@ -139,7 +140,9 @@ class SummingTask(Task):
                 )
             if name in (ALLOW_RESTART, SAME_ROWS) and not isinstance(value, bool):
                 raise InvalidValueError(f"the option {name} is true or false, got {value!r:.80}")
-        return client
+        if client.size is None:
+            return client
+        return replace(client, options={**client.options, SIZE: client.size}, size=None)
 
 
 def totals_of(plan: FixedPlan, progress: Progress) -> list[list[list[float]]]:

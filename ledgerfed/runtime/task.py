@@ -116,7 +116,7 @@ class Task(TaskSettings):
         refuse_options(site.options, settings.task_name())
 
     def stake(self, site: Site, settings: Any) -> Stake | None:
-        """Return what a founding member states of itself under the scheme `sum`; None under any other."""
+        """Return what a founding member states of itself under the scheme `sum` or `vector`; else None."""
         del site, settings
         return None
 

@@ -6,6 +6,7 @@ members learn of the invitee.
 
 from __future__ import annotations
 
+import shlex
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -18,7 +19,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.motions import Admission, NewKey, label
-from ledgerfed.membership.stakes import stake_in_words
+from ledgerfed.membership.stakes import agreed_sizes, stake_in_words
 from ledgerfed.network import Peer
 from ledgerfed.runtime.members.governance import unless_running
 from ledgerfed.runtime.members.inviting import require_joinable
@@ -83,7 +84,12 @@ def _stake_note(file: FederationFile | None, peer: Peer) -> str | None:
     """Return the size that an invitee would have; None if it needs none, or is a member."""
     if file is None:
         return None if peer.stake is None else f"{peer.name} states {stake_in_words(peer.stake)}"
-    if not file.config.roster or peer.name in file.places:
+    if peer.name in file.places:
+        return None
+    if agreed_sizes(file.config):
+        remedy = f"`ledgerfed config propose --size {shlex.quote(f'{peer.name}=N')}`"
+        return f"{peer.name} joins without an agreed size; afterwards, {remedy} votes for one"
+    if not file.config.roster:
         return None
     return f"{peer.name} gets the size 0: it reads the results, and none of its rows enters a sum"
 

@@ -32,6 +32,7 @@ from ledgerfed.membership.motions import (
     Removal,
     label,
 )
+from ledgerfed.membership.network_sizes import with_named_sizes
 from ledgerfed.membership.owner_limits import needs_quorum
 from ledgerfed.membership.tally import OBSTACLES
 from ledgerfed.membership.terms import MemberTerms, weakened
@@ -164,11 +165,17 @@ def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Ch
         return _propose(voter, kept, after, what=str(following))
 
 
-def propose_plan(directory: Path, plan: NetworkPlan, rpc: str | None = None) -> ChangeOutcome:
-    """Let a network's next epoch have the settings of a plan, or vote for it; raises as `propose_file`."""
+def propose_plan(
+    directory: Path, plan: NetworkPlan, rpc: str | None = None, sizes: Mapping[str, int] | None = None
+) -> ChangeOutcome:
+    """Let a network's next epoch have the settings of a plan and these members' `sizes`, or vote for it.
+
+    A size always needs a quorum. It raises as `propose_file`, and NotFoundError for a name.
+    """
     with _connected(directory, rpc) as (voter, kept):
         now = _in_force(voter, kept)
-        after = replace(now, configuration=plan.applied(now.config))
+        sized = with_named_sizes(now, sizes) if sizes else now
+        after = replace(sized, configuration=plan.applied(sized.config))
         if after == now:
             raise ConflictError("these settings are in force already; `ledgerfed config show` lists them")
         now.config.require_successor(after.config)
@@ -185,9 +192,10 @@ def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what
         for old, new in zip(file.members, after.members, strict=False)
         if old.name not in (None, new.name)
     ]
-    is_open = file.config.privacy is None
+    may_have_sizes = file.config.training is not None and file.config.rules is not None
+    has_no_limits = file.config.privacy is None and not may_have_sizes
     is_owner = voter.signer.address == ledger.owner()
-    if is_owner and (is_open or not needs_quorum(_in_force(voter, file), after)):
+    if is_owner and (has_no_limits or not needs_quorum(_in_force(voter, file), after)):
         replaced = _announced_votes(voter, file)
         moved = _announce(voter, motion, after)
         BallotBox(voter.directory).drop(one for one in replaced if label(one) != label(motion))

@@ -48,7 +48,10 @@ NODE_PORT, CHAIN_PORT = 1, 2
 """How far after the partners' door the founder's node and its chain listen."""
 BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
-_LATER: Final = ("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet", "client")
+_LATER: Final = (
+    *("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet", "client"),
+    "size",
+)
 """Fields that earlier releases refuse; these still open a directory that needs none of them."""
 _LOST: Final = (
     "put the file back, `ledgerfed restore` a backup, or have another member run `ledgerfed invite NAME "

@@ -16,6 +16,7 @@ from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.join_client import require_named
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.stakes import own_stake_in_words
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import (
@@ -156,7 +157,8 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
     require_allowed(book.home, offer.name, Outline(task=founder.task_name), len(invited))
     with book.draft() as folder:
         founder = task.found(folder, replace(founder, decisions=decisions), tell)
-        stake = _told(task.stake(founders_site(folder, founder, tell), founder.decisions), tell)
+        stake = task.stake(founders_site(folder, founder, tell), founder.decisions)
+        _tell_stake(stake, founder.decisions, tell)
         proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
         config = configuration_for(proposal, len(invited))
         proposal = replace(proposal, planned=config.hash())
@@ -228,11 +230,13 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     record = book.record_in(folder)
     _require_open(record, signer.address)  # it may have started while the files were read
     least = max(brought.least, read_policy(book.home).least_members)
-    is_signed = _is_approved(record, signer.address, stake, least)
+    needs_vote = settings.agrees_on_sizes and record.start is not None  # its node names the vote
+    is_signed = _is_approved(record, signer.address, None if needs_vote else stake, least)
     with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
         remember(folder, startup)
         if not is_signed:
-            approval = _signed(signer, record, Stance.APPROVE, stake=_told(stake, tell), least=least)
+            _tell_stake(stake, settings, tell)
+            approval = _signed(signer, record, Stance.APPROVE, stake=stake, least=least)
             book.add_answer(record, approval)
     return book.record_in(folder)
 
@@ -365,10 +369,9 @@ def _require_true_chain(home: Path, record: StudyRecord) -> None:
         )
 
 
-def _told(stake: Stake | None, tell: Reporter) -> Stake | None:
+def _tell_stake(stake: Stake | None, settings: Settings, tell: Reporter) -> None:
     if stake is not None:
-        tell("size", own_stake_in_words(stake), **stake.document())
-    return stake
+        tell("size", own_stake_in_words(stake, of_network=settings.agrees_on_sizes), **stake.document())
 
 
 def _require_invited(record: StudyRecord, member: bytes) -> None:

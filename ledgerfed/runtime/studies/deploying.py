@@ -13,6 +13,7 @@ from ledgerfed.ledger.deployment import KEPT, deploy_self_owned, require_self_ow
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, peers_of, write_federation_file
+from ledgerfed.membership.stakes import as_filed
 from ledgerfed.membership.studies.genesis import configuration_of, first_reputations, require_as_chartered
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.terms import MemberTerms
@@ -92,9 +93,9 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
         contract=study.contract,
     )
     known = peers_of(charter.members, [require_founded(running.home)])
-    file = FederationFile(
-        study, start.block, transcript, config, tuple(replace(one, url=None) for one in known)
-    )
+    stated = zip(known, charter.approvals, strict=True)
+    peers = tuple(as_filed(config, replace(peer, url=None, stake=one.answer.stake)) for peer, one in stated)
+    file = FederationFile(study, start.block, transcript, config, peers)
     BlobStore(folder / "blobs").put(charter.to_bytes())
     TermsFile(folder).join(MemberTerms.of(config))
     mark_if_in_doubt(running.store.journal, running.setup.file.federation, folder, start.block)

@@ -13,17 +13,22 @@ from ledgerfed.runtime.progress import round_in_words
 from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.network.files import CERTIFIED
 from ledgerfed.tasks.network.member import certified_in
+from ledgerfed.tasks.network.size_notes import SizeNotes
 
 
 class NetworkRecord:
     """Keeps what `NetworkMember` reads, and continues the record in its directory.
 
-    It says how each round went, unless a recorder of further `results` does.
+    It says how each round went, unless a recorder of further `results` does. `size` is the one that the
+    member states in its settings.
     """
 
-    def __init__(self, home: Path, seat: Seat, results: Recorder | None = None) -> None:
+    def __init__(
+        self, home: Path, seat: Seat, results: Recorder | None = None, *, size: int | None = None
+    ) -> None:
         self._home, self._seat, self._results = home, seat, results
         self._manifests = certified_in(home)
+        self._sizes = SizeNotes(home, seat, size)
 
     def after_round(self, manifest: Manifest) -> None:
         """Make a certified round the last one; after a fork, later ones are forgotten."""
@@ -33,11 +38,13 @@ class NetworkRecord:
         write_whole(self._home / CERTIFIED, json.dumps(document, indent=1).encode(), private=True)
         if self._results is not None:
             self._results.after_round(manifest)
-            return
-        for line in round_in_words(manifest, self._seat.names()):
-            self._seat.on_progress(Progress(manifest.round, 0, "round", line))
+        else:
+            for line in round_in_words(manifest, self._seat.names()):
+                self._seat.on_progress(Progress(manifest.round, 0, "round", line))
+        self._sizes.after_round(manifest)
 
     def look(self, agent: NodeAgent) -> None:
         """Do what is due between rounds."""
+        self._sizes.look(agent.node.chain)
         if self._results is not None:
             self._results.look(agent)

@@ -66,6 +66,11 @@ class NetworkDecisions(Settings):
         shared = {*field_names(cls)} & {*field_names(type(linear))} - {"basis"}
         return cls(plan=plan, **{name: getattr(linear, name) for name in shared})
 
+    @property
+    def agrees_on_sizes(self) -> bool:
+        """True: founding members may state their numbers of examples."""
+        return True
+
     def task_name(self, inputs: Settings | None = None) -> str:
         """Return the task that runs these settings: the Transformer has `inputs`, or is in the basis."""
         has_builtin_model = self.basis is not None and self.basis.builtin is not None

@@ -25,13 +25,14 @@ from ledgerfed.tasks.statistics.site_file import read_rows
 
 FOLDER: Final = "statistics"
 SNAPSHOT: Final = f"{FOLDER}/rows.npz"
+_OF_CLIENT: Final = ("options", "size")
 _OF_SOURCE: Final = ("place", "query", "sheet")
 
 
 def require_only_table(source: Source, modalities: Places, client: OwnClient) -> None:
     """Raise a LedgerFedError if a member names anything but one table and the options of a study."""
     unused = [name for name in field_names(Source) if name not in _OF_SOURCE and getattr(source, name)]
-    unused += [name for name in field_names(OwnClient) if name != "options" and getattr(client, name)]
+    unused += [name for name in field_names(OwnClient) if name not in _OF_CLIENT and getattr(client, name)]
     unused += ["modality"] if modalities else []
     for name in unused:
         raise ConfigurationError(

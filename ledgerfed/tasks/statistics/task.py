@@ -87,11 +87,12 @@ class MultiCentreStatistics(SummingTask):
     def lines(self, founder: Founder, size: int | None) -> Lines:
         del size
         written: WrittenPlan = founder.plan
+        own = founder.client
         return replace(
             written.lines(),
             model=setting_lines(StatisticsSettings.CONSTANTS),
             privacy=privacy_lines(founder.decisions.privacy, "", sums_of_all=True),
-            own=setting_lines({"options": founder.client.options}) if founder.client else _OWN_OPTIONS,
+            own=setting_lines({"options": own.options, "size": own.size}) if own else _OWN_OPTIONS,
         )
 
     def results_call(self, config: FederationConfig) -> str:

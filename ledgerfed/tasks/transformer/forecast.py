@@ -55,6 +55,16 @@ def check(home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
     )
 
 
+def examples(home: Path, builtin: str, data: MemberData) -> int:
+    """Return the number of the member's training windows; 0 while its table is too short to train."""
+    plan = read_plan(builtin)
+    rows = read_rows(data.source, plan.basis, data.modalities, work_in(home, None))
+    try:
+        return len(trainable(plan, rows.panels).training)
+    except InvalidValueError:  # `check` has said so
+        return 0
+
+
 def worker(home: Path, builtin: str, data: MemberData) -> tuple[str, Mapping[str, Any]]:
     """Return the spec of `client`, and its arguments."""
     places = {"home": str(home.resolve()), "source": asdict(data.source), "places": dict(data.modalities)}

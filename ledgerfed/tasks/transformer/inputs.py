@@ -38,6 +38,9 @@ class Inputs(Protocol):
     def check(self, home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
         """Say what of a member's files is used; raise a LedgerFedError if they do not fit."""
 
+    def examples(self, home: Path, builtin: str, data: MemberData) -> int:
+        """Return the number of examples that the member would train on now; raises as `check`."""
+
     def worker(self, home: Path, builtin: str, data: MemberData) -> tuple[str, Mapping[str, Any]]:
         """Return the spec and the options of the member's `WorkerClient`; the founder's gives the genesis."""
 

@@ -47,6 +47,12 @@ def check(home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
         tell.once("table", line)
 
 
+def examples(home: Path, builtin: str, data: MemberData) -> int:
+    """Return the number of the member's training cases."""
+    linear = RiskNetwork.from_text(builtin).linear
+    return int((~held_out(CohortFiles(data.source, data.modalities, linear, work_in(home, None))())).sum())
+
+
 def worker(home: Path, builtin: str, data: MemberData) -> tuple[str, Mapping[str, Any]]:
     """Return the spec of `client`, and its arguments."""
     places = {"home": str(home.resolve()), "source": asdict(data.source), "places": dict(data.modalities)}

@@ -24,6 +24,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.task import RISK
+from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.node_setup import member_data
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
@@ -129,6 +130,14 @@ class TransformerTraining(NetworkTraining):
         inputs_for(inputs_of(builtin)).check(site.home, builtin, data, site.tell)
         return client_learners(site, basis, lambda: transformer_worker(site.home, site.client, builtin, data))
 
+    def stake(self, site: Site, settings: NetworkDecisions) -> Stake | None:
+        """Return the size that the member names, or else the number of examples in its files."""
+        if (named := super().stake(site, settings)) is not None:
+            return named
+        builtin, data = settings.require_basis().builtin or "", member_data(self.newcomer(site, settings))
+        examples = inputs_for(inputs_of(builtin)).examples(site.home, builtin, data)
+        return Stake(examples) if examples else None
+
     def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:
         return replace(
             site,
@@ -151,7 +160,7 @@ class TransformerTraining(NetworkTraining):
         data = continued(site.home, replace(member_data(site), index=seat.index))
         inputs = inputs_for(product_of(config))
         results = inputs.recorder(site.home, data, seat.names, seat.on_progress, site.tell)
-        return NetworkRecord(site.home, seat, results)
+        return NetworkRecord(site.home, seat, results, size=site.client.size)
 
     def files(self, home: Path) -> Iterable[Path]:
         return *super().files(home), *forecast_files(home)

@@ -11,20 +11,22 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.simulation.loop import NAME
 from ledgerfed.tasks.network.defaults import network_config
+from ledgerfed.tasks.network.simulation.sizes import Sizes, checked_sizes
 
 
 @dataclass(frozen=True, slots=True)
 class RoundOptions:
-    """The `plan` that the members agree on, and the `links` along which they gossip."""
+    """The `plan` that the members agree on, the `links` along which they gossip, and their `sizes`."""
 
     plan: NetworkPlan
     links: Links
+    sizes: Sizes = None
 
     @classmethod
-    def chosen(cls, *, topology: str, degree: int, **plan: object) -> RoundOptions:
+    def chosen(cls, *, topology: str, degree: int, sizes: object = None, **plan: object) -> RoundOptions:
         """Return what these arguments of `simulate_network` ask for; InvalidValueError: one is wrong."""
         links = Links(topology, degree)
-        return cls(NetworkPlan.written(plan), links)
+        return cls(NetworkPlan.written(plan), links, checked_sizes(sizes))
 
     def configuration(self, basis: NetworkBasis, members: int) -> FederationConfig:
         """Return a founder's default configuration with the plan; InvalidValueError: they do not fit."""

@@ -34,6 +34,7 @@ from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
+from ledgerfed.tasks.network.simulation.sizes import agreed
 
 ROUNDS: Final = 20
 
@@ -95,15 +96,16 @@ def play_transformer(
         return ForecastClient(plan, lambda _: able[member], schedule, seed)
 
     network, shards = found(client("", 0), builtin=plan.text())
-    learners: list[Learner] = [
-        _attacking(ClientLearner(client(member, place), network), attacks.get(place))
+    training = {
+        member: _attacking(ClientLearner(client(member, place), network), attacks.get(place))
         for place, member in enumerate(seen)
         if member in able
-    ]
-    learners += [_Absent()] * (seats_among(len(seen), len(able)) - len(able))
-    run = NetworkRun(
-        round_options.configuration(network, len(learners)), learners, shards, round_options.links
-    )
+    }
+    seats = seats_among(len(seen), len(able))
+    planned = round_options.configuration(network, seats)
+    config, learners = agreed(round_options.sizes, planned, training, shards)
+    learners += [_Absent()] * (seats - len(able))
+    run = NetworkRun(config, learners, shards, round_options.links)
     is_possible = len(able) >= run.config.min_updates
     record = play_task(run, Until(rounds=rounds if is_possible else 0), announcing(on_progress))
     names = tuple(able)

@@ -39,6 +39,7 @@ from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
+from ledgerfed.tasks.network.simulation.sizes import agreed
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -75,6 +76,7 @@ def simulate_risk_transformer(
     beta_1: float | None = None,
     beta_2: float | None = None,
     tau: float | None = None,
+    sizes: Mapping[Any, int] | str | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
     options: Mapping[str, Any] | None = None,
@@ -113,6 +115,7 @@ def simulate_risk_transformer(
         beta_1=beta_1,
         beta_2=beta_2,
         tau=tau,
+        sizes=sizes,
         topology=topology,
         degree=degree,
     )
@@ -190,9 +193,9 @@ def _play(
     tell: Callable[[str], None],
 ) -> _TrainedNetwork:
     basis, shards = found(next(iter(clients.values())), builtin=network.text())
-    config = options.configuration(basis, len(clients))
     learners = {name: ClientLearner(client, basis) for name, client in clients.items()}
-    run = NetworkRun(config, [*learners.values()], shards, options.links, keep_models=True)
+    config, running = agreed(options.sizes, options.configuration(basis, len(clients)), learners, shards)
+    run = NetworkRun(config, running, shards, options.links, keep_models=True)
     record = play_task(run, Until(rounds=rounds), announcing(tell, rounds))
     aborted = (f"round {number}: {why}" for number, why in record.aborted.items())
     notes = (*absences([*clients], record.sat_out, ()), *aborted)

@@ -1,0 +1,74 @@
+"""Says what a network's agreed sizes are and whose is a giant's.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.protocol.score import lower_median
+from ledgerfed.protocol.sizes import GIANT
+
+BACKDOOR: Final = "with that weight it could plant a backdoor, which no gate and no audit finds"
+NO_SIZE: Final = "its claim counts up to twice the usual one"
+
+
+@dataclass(frozen=True, slots=True)
+class MemberSize:
+    """A present member's `agreed` size, and the one that it has `stated` or last claimed; 0 is none."""
+
+    name: str
+    agreed: int
+    stated: int = 0
+
+    @property
+    def known(self) -> int:
+        """The best that is known of its number of examples."""
+        return self.agreed or self.stated
+
+
+def sizes_listed(members: Sequence[MemberSize]) -> str:
+    """Return each member's agreed size; of one that has none, what it has stated."""
+
+    def one(member: MemberSize) -> str:
+        if member.agreed:
+            return f"{member.name} {member.agreed:,}"
+        return f"{member.name} none" + f" (says {member.stated:,})" * bool(member.stated)
+
+    return "; ".join(map(one, members))
+
+
+def share_in_words(member: MemberSize, members: Sequence[MemberSize]) -> str:
+    """Return how much of the weight a member's agreed size stands for, and the risk if it is a giant's."""
+    usual = _usual(members)
+    if usual is None:
+        return f"perhaps nearly all of the weight, as no other size is known; {BACKDOOR}"
+    total = sum(one.agreed or min(one.stated or usual, GIANT * usual) for one in members)
+    share = f"up to about {100 * member.agreed / total:.0f} % of the weight"
+    return f"{share}; {BACKDOOR}" if is_giant(member, members) else share
+
+
+def is_giant(member: MemberSize, members: Sequence[MemberSize]) -> bool:
+    """Return whether an agreed size is above twice the median of the known ones, or is the only known one."""
+    return member.agreed > GIANT * (_usual(members) or 0)
+
+
+def giants_in_words(members: Sequence[MemberSize]) -> Iterator[str]:
+    """Yield a sentence on each giant whose size is agreed."""
+    for member in members:
+        if is_giant(member, members):
+            yield f"{member.name} has the agreed size {member.agreed:,}: {share_in_words(member, members)}"
+
+
+def vote_for(name: str, size: int) -> str:
+    """Return the remedy on nodes for a claim that counts for less than it says."""
+    return f"the members can agree to it: `ledgerfed config propose --size {shlex.quote(f'{name}={size}')}`"
+
+
+def _usual(members: Sequence[MemberSize]) -> int | None:
+    known = [one.known for one in members if one.known]
+    return lower_median(known) if len(known) > 1 else None

@@ -1,0 +1,67 @@
+"""Tells a network's member the agreed sizes, whose claim counts for less, and who earns nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.measures.network_credit import NOTHING_NEW, Claim, earned_nothing
+from ledgerfed.measures.network_sizes import vote_for
+from ledgerfed.membership.epochs import as_registered
+from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
+from ledgerfed.node import Progress
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.score import ONE
+from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.task import Seat
+
+GROWTH: Final = 1.25
+"""A short claim is told again once it has grown by this factor."""
+
+
+class SizeNotes:
+    """The notes of the node in `home`, whose member has `stated` a size in its settings, or none."""
+
+    def __init__(self, home: Path, seat: Seat, stated: int | None) -> None:
+        self._home, self._seat, self._stated = home, seat, stated
+        self._epoch: int | None = None
+        self._sizes: tuple[str, ...] = ()
+        self._claims: dict[tuple[int, bool], Claim] = {}
+
+    def look(self, chain: ChainView) -> None:
+        """Say the sizes at the start, and after an epoch that changes them."""
+        if self._epoch == chain.view.epoch.number or chain.config.hash() != chain.view.epoch.config_hash:
+            return
+        self._epoch = chain.view.epoch.number
+        file = as_registered(require_founded(self._home), chain.view.members, chain.config)
+        own = own_size_in_words(file, self._seat.index, self._stated)
+        before, self._sizes = self._sizes, (*sizes_in_force(file), *filter(None, [own]))
+        for line in self._sizes:
+            if line not in before:
+                self._seat.on_progress(Progress(chain.view.round, self._seat.index, "sizes", line))
+
+    def after_round(self, manifest: Manifest) -> None:
+        """Say who has earned nothing in a certified round, and which short claims are news."""
+        for step, line in self._of_round(manifest):
+            self._seat.on_progress(Progress(manifest.round, self._seat.index, step, line))
+
+    def _of_round(self, manifest: Manifest) -> Iterator[tuple[str, str]]:
+        names = self._seat.names()
+        for verdict in (one for one in manifest.verdicts if one.index in names):
+            name, claim = names[verdict.index], Claim.of(verdict)
+            if earned_nothing(verdict):
+                weight = f"{verdict.weight / ONE:.0%} of the weight"
+                yield "round", f"{name} earned no reputation: it sent {NOTHING_NEW}, and had {weight}"
+            if claim is not None and claim.is_short and self._is_news(verdict.index, claim):
+                remedy = f"; if that is true, {vote_for(name, claim.claimed)}" * claim.needs_agreement
+                yield "sizes", f"of {name}'s claim, {claim}{remedy}"
+
+    def _is_news(self, index: int, claim: Claim) -> bool:
+        key = index, claim.counted == claim.size
+        told = self._claims.get(key)
+        is_news = told is None or told.size != claim.size or claim.claimed > GROWTH * told.claimed
+        if is_news:
+            self._claims[key] = claim
+        return is_news
