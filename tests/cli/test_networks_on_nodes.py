@@ -14,6 +14,7 @@ from support.command_line import PROGRAM
 from support.networks import accuracy, generated
 from support.node_processes import Running, called
 from support.ports import reserved_port
+from support.second_verifier import refusal as second_refusal
 
 import ledgerfed as lf
 from ledgerfed.models.safetensors import read_stored
@@ -154,6 +155,35 @@ def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Node
     for command in ("forecast", "accuracy", "predict", "model"):
         assert "models --export" in refusal(f"{command} --dir south")
     assert "never written over" in refusal("models --dir south --export clients.py")
+
+
+def test_fedadams_state_reaches_a_newcomer_and_a_restored_member_and_is_audited(nodes: Nodes) -> None:
+    own = [tiny(seed, "NeedsProximalWeight") for seed in range(4)]
+    done(f"init {own[0]} --members 3 --optimizer fedadam --proximal-mu 0.25")
+    nodes.found({"south": own[1], "east": own[2]})
+    nodes.hear("east", "round", "^3 members trained together")
+    nodes.join("late", own[3])
+    nodes.hear("late", "asked")
+    done("approve late --yes")
+    nodes.hear("late", "round", "^4 members trained together")
+
+    done("backup east.backup --dir east --no-passphrase")
+    nodes.pop("east").end()
+    done("restore east.backup --dir restored")
+    nodes.start("restored", "up")
+    nodes.hear("restored", "round", "^4 members trained together")
+
+    assert "its state is part of the model" in refusal("config propose --optimizer fedyogi")
+    done("config propose --server-learning-rate 0.02")
+    while "server_learning_rate = 0.02" not in done("config show --dir late"):
+        nodes.hear("late", "round", "trained together", anew=True)
+    nodes.hear("late", "round", "trained together", anew=True)
+    done("audit export --dir late -o bundle.zip")
+    nodes.stop()
+    assert "server_learning_rate 0.02" in done("audit verify bundle.zip --weights audited.safetensors")
+    assert second_refusal(Path("bundle.zip")) is None
+    weights = read_stored(Path("audited.safetensors"))
+    assert accuracy(np.concatenate([weights[name].ravel() for name in "01"])) > 0.8
 
 
 def test_neighbours_on_a_ring_gossip_between_rounds(nodes: Nodes) -> None:

@@ -8,6 +8,7 @@ from dataclasses import fields, replace
 
 import numpy as np
 import pytest
+from support.exact_optimizers import optimizer
 from support.networks import TinyClient, tiny_clients, tiny_federation
 
 from ledgerfed.node.kept_shards import KeptShards
@@ -16,6 +17,7 @@ from ledgerfed.node.work import AtOnce
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.vector import decode_vector
 from ledgerfed.tasks.network.learner import NodeNetwork
@@ -227,6 +229,35 @@ def test_old_models_are_deleted_and_a_latecomer_gets_all_that_an_audit_needs(new
     sites.keep(3)
     assert sites.staleness(3)[-1] == 0
     assert all(map(world.store(3).blobs.has, models[0].shards))
+
+
+class Counting(TinyClient):
+    """Its last shard holds only integers, so weights and state have the same shard there in every model."""
+
+    def get_parameters(self, config):
+        return [*super().get_parameters(config), np.zeros(21, np.int64)]
+
+    def fit(self, parameters, config):
+        return [*self.trained(parameters[:2], self.y), parameters[2]], len(self.y), {}
+
+
+@pytest.mark.slow
+def test_an_optimisers_old_state_is_deleted_and_a_latecomer_decides_with_the_newest(new_world) -> None:
+    training = Training(optimizer=optimizer("fedadam"))
+    sites = Sites(new_world, [*map(Counting, range(4))], limits={"stale_rounds": 0}, training=training)
+    world = sites.world
+    for number in range(1, 5):
+        sites.run(number, asleep={3})
+    for index in range(3):
+        sites.keep(index)
+    blobs, archive = world.store(0).blobs, world.agents[0].node.archive
+    first, *_, last = (archive.model(done.model) for done in world.view().certified)
+    assert [*map(blobs.has, first.shards[:9])] == [False, False, True] * 3
+    assert all(map(blobs.has, last.shards))
+
+    sites.run(5)
+    sites.run(6, asleep={1})  # no quorum without the latecomer's signature
+    assert [done.round for done in world.view().certified][-2:] == [5, 6]
 
 
 @pytest.mark.slow

@@ -19,6 +19,14 @@ class HangsOnRequest(TinyClient):
         return super().fit(parameters, config)
 
 
+class NeedsProximalWeight(TinyClient):
+    """Its `fit` fails unless the federation's `proximal_mu` of 0.25 reaches it."""
+
+    def fit(self, parameters, config):
+        assert config["proximal_mu"] == config["proximal-mu"] == 0.25
+        return super().fit(parameters, config)
+
+
 class Wider(TinyClient):
     def get_parameters(self, config):
         return [np.zeros((9, CLASSES), np.float32), np.zeros(CLASSES, np.float32)]
