@@ -27,7 +27,7 @@ import zipfile
 from fractions import Fraction
 from functools import cache, lru_cache
 from itertools import accumulate, count, groupby, islice, pairwise, zip_longest
-from math import isqrt, log, prod, sqrt
+from math import frexp, isqrt, ldexp, log, prod, sqrt
 from operator import mul
 from pathlib import Path
 from random import Random
@@ -1029,6 +1029,52 @@ def read_difference(data, size):
     return [value for block in blocks for value in block]
 
 
+def single(number):
+    """Return a float or a fraction rounded half to even to 24 significant bits.
+
+    A float64 has more than twice as many, so rounding its sum, product, quotient or root again is exact.
+    """
+    shift = 24 - frexp(number)[1]
+    return ldexp(round(number * 2**shift if shift >= 0 else number / 2**-shift), -shift)
+
+
+def moment_code(moment):
+    size = struct.unpack("<i", struct.pack("<f", abs(moment)))[0] if abs(moment) >= 2.0**-126 else 0
+    return -size if moment < 0 else size
+
+
+def moment_of(code):
+    return struct.unpack("<f", struct.pack("<I", abs(code) | (code < 0) << 31))[0]
+
+
+def server_optimizer(settings, number, scale):
+    """Return the function of a step and the moments' codes that gives the move and their new codes."""
+    name, given = settings["name"], {key: Fraction(text) for key, text in settings.items() if key != "name"}
+    need(name in ("fedavgm", "fedadam", "fedyogi", "fedadagrad"), f"{name!r:.40} is no server optimiser")
+    betas = given.get("server_momentum", given.get("beta_1", 0)), given.get("beta_2", 0)
+    rate, powers = given["server_learning_rate"], (1 << 128, 1 << 128)
+    if name == "fedadam":
+        for bit in f"{number + 1:b}":
+            powers = [int((p * p >> 128) * beta ** int(bit)) for p, beta in zip(powers, betas, strict=True)]
+        rate *= Fraction(isqrt((1 << 128) - powers[1] << 128), (1 << 128) - powers[0])
+    rate, tau, b1, b2, c1, c2 = map(single, (rate, given.get("tau", 0), *betas, *(1 - b for b in betas)))
+
+    def moved(step, first=0, second=0):
+        d, m, v = single(ldexp(step, -scale)), single(b1 * moment_of(first)), moment_of(second)
+        if name == "fedavgm":
+            m = single(m + d)
+            return round(ldexp(single(rate * m), scale)), moment_code(m)
+        m, square = single(m + single(c1 * d)), single(d * d)
+        gain = single(c2 * square)
+        if name == "fedyogi":
+            gain *= (v < square) - (v > square)
+        v = single((single(b2 * v) if name == "fedadam" else v) + gain)
+        move = single(single(rate * m) / single(single(sqrt(v)) + tau))
+        return round(ldexp(move, scale)), moment_code(m), moment_code(v)
+
+    return moved
+
+
 class Network:
     """The shards of the model in force, which each round computes anew; those of updates stay on the disk."""
 
@@ -1038,7 +1084,9 @@ class Network:
         self.limit = 5 + 6 * min(self.basis["shard_size"], self.width)
         ends = [*accumulate(prod(tensor["shape"]) for tensor in self.basis["tensors"])]
         same("the number of values", ends[-1], self.width)
-        pairs = zip(self.basis["tensors"], pairwise([0, *ends]), strict=True)
+        pairs = [*zip(self.basis["tensors"], pairwise([0, *ends]), strict=True)]
+        self.statistics = [span for tensor, span in pairs if "statistic" in tensor]
+        self.moments = {}
         self.halves = [span for tensor, span in pairs if tensor["dtype"] == "float16"]
         with zipfile.ZipFile(path) as archive:
             self.shards = [self.read(archive, digest) for digest in self.held(first)]
@@ -1078,17 +1126,43 @@ class Network:
             )
             return half_even(sum(scaled[trim : n - trim]), n - 2 * trim)
 
+        settings = config["training"].get("optimizer")
+        optimizer = settings and server_optimizer(settings, manifest["round"], self.basis["scale"])
         with zipfile.ZipFile(self.path) as archive:
             for k, shard in enumerate(self.shards):
                 before = signed_values(shard[1:], shard[0])
                 updates = [read_difference(self.read(archive, named[i][k]), len(before)) for i in weights]
-                moves = map(move, zip(*updates, strict=True))
+                moves = [*map(move, zip(*updates, strict=True))]
+                if optimizer:
+                    moves = self.optimized(optimizer, k, moves)
                 values = [within(old + by, 1 << 44) for old, by in zip(before, moves, strict=True)]
                 for start, end in self.halves:
                     part = slice(max(0, start - k * step), max(0, end - k * step))
                     values[part] = [within(value, 65504 << self.basis["scale"]) for value in values[part]]
                 self.shards[k] = write_shard(values)
-        return H(network_model(config, n, map(H, self.shards)))
+        state = [shard for moment in zip(*self.moments.values(), strict=True) for shard in moment]
+        return H(network_model(config, n, map(H, [*self.shards, *state])))
+
+    def optimized(self, optimizer, k, steps):
+        """Return the moves that the server optimiser makes of shard k's steps, and keep its new moments."""
+        first = k * self.basis["shard_size"]
+        plain = {
+            at - first
+            for start, end in self.statistics
+            for at in range(max(start, first), min(end, first + len(steps)))
+        }
+        before = [signed_values(shard[1:], shard[0]) for shard in self.moments.get(k, [])]
+        taken = [0 if at in plain else step for at, step in enumerate(steps)]
+        moves, *after = zip(*map(optimizer, taken, *before), strict=True)
+        self.moments[k] = [*map(write_shard, after)]
+        return [steps[at] if at in plain else move for at, move in enumerate(moves)]
+
+
+def method_of(config):
+    """Return the name of a network's server optimiser and its `proximal_mu`, which no epoch changes."""
+    training = config.get("training", {})
+    need("optimizer" not in training or "predecessor" not in config, "a successor has no server optimiser")
+    return [training.get("optimizer", {}).get("name"), training.get("proximal_mu")]
 
 
 def network_model(config, contributors, shards):
@@ -2923,6 +2997,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
             if was_small and now.get("rules") == 7:
                 kept = config | {"rules": 7}
             same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, kept)))
+            same("the optimizer and proximal_mu of an epoch", method_of(now), method_of(config))
             check_holders(now)
             same("the committee of an epoch", [now["committee"], now["min_updates"]], seats)
     if task == "plans":

@@ -73,7 +73,8 @@ class Design:
         for name, told in _SETTINGS.items():
             words = [*map(told, self.configs)]
             changes = [now for now, before in zip(words, [None, *words], strict=False) if now != before]
-            found.append((name, "; later: ".join(changes)))
+            if any(changes):
+                found.append((name, "; later: ".join(changes)))
         if basis.public is not None:
             found.append(("SHA-256 of the public data set", basis.public.hex()))
         return found
@@ -233,12 +234,26 @@ def _gossip(config: FederationConfig) -> str:
     return f"{_counted(steps, 'step')} before each certified round, not audited" if steps else "none"
 
 
+def _optimizer(config: FederationConfig) -> str:
+    optimizer = (config.training or Training()).optimizer
+    if optimizer is None:
+        return ""
+    return f"{optimizer.name} with {', '.join(map(' '.join, optimizer.numbers.items()))}"
+
+
+def _proximal_term(config: FederationConfig) -> str:
+    mu = (config.training or Training()).proximal_mu
+    return "" if mu == "0" else f"proximal_mu {mu}, not audited"
+
+
 def _counted(number: int, thing: str) -> str:
     return f"{number:,} {thing}{'s' * (number != 1)}"
 
 
 _SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
     "aggregation rule": lambda config: str(config.aggregation.rule),
+    "server optimiser": _optimizer,
+    "FedProx": _proximal_term,
     "agreed compression": _compression,
     "stale updates": _lateness,
     "gossip": _gossip,
