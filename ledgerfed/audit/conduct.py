@@ -6,7 +6,7 @@ from typing import Literal
 
 from ledgerfed.protocol.manifest import Reason
 
-Conduct = Literal["admitted", "missing", "refused", "breach"]
+Conduct = Literal["admitted", "missing", "refused", "breach", "not-drawn"]
 
 
 def conduct_of(reason: Reason) -> Conduct:
@@ -14,10 +14,12 @@ def conduct_of(reason: Reason) -> Conduct:
 
     `missing`: no update came, with or without a commitment, or too few of its shares did; a node that crashed
     looks just so, and one that a fit has left out has none to send. `refused`: it failed a check, by mistake
-    or on purpose. `breach`: the member's own signatures prove a fault.
+    or on purpose. `breach`: the member's own signatures prove a fault. `not-drawn`: no update was due.
     """
     if reason is Reason.ADMITTED:
         return "admitted"
+    if reason is Reason.NOT_DRAWN:
+        return "not-drawn"
     if reason in (Reason.ABSENT, Reason.WITHHELD, Reason.OFF_ROSTER, Reason.EXCLUDED):
         return "missing"
     return "breach" if reason in (Reason.FAULT, Reason.EQUIVOCATION, Reason.FALSE_PROOF) else "refused"

@@ -196,7 +196,7 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
                 epoch=trace.epoch.number,
                 phase=trace.phase.name.lower(),
                 admitted=tuple(v.index for v in verdicts if v.admitted),
-                rejected=tuple((v.index, v.reason.value) for v in verdicts if not v.admitted),
+                rejected=tuple((v.index, v.reason.value) for v in verdicts if v.is_left_out),
                 forced=tuple(event.index for event in trace.forced),
                 fell=tuple(event.manifest for event in trace.fell),
                 contestable_until=case.replay.state.end if open_still else None,

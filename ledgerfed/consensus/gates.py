@@ -3,6 +3,7 @@
 Rules, in this order; the first that fails gives the reason:
 - V1 the node is registered, not quarantined, and has no fault proven since the last outcome that stands;
 - V2 one leaf, sealed or forced; two different ones are an equivocation;
+- the node is drawn for the round (`consensus.draw`), whether or not it has a leaf;
 - V3 opened and available (the caller decides what that means: held here, or held by f + 1 validators);
 - V4 canonical bytes of bounded size, the federation's schema, and as base model the round's or one of the
   last `stale_rounds` before it;
@@ -21,6 +22,7 @@ from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.consensus.absence import absence
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.copies import Copied
+from ledgerfed.consensus.draw import carried_measures, drawn
 from ledgerfed.consensus.round_input import (
     MEASURE_MAX,
     Candidate,
@@ -74,10 +76,18 @@ def _passed(given: RoundInput, available: frozenset[int]) -> tuple[Candidate, ..
     """
     leaves, twice = effective_leaves(given.evidence), equivocators(given.evidence)
     openings = {o.index: o for o in given.evidence.openings if o.index in available}
+    trainers = drawn(given.config, given.evidence.round, len(given.reputations), given.last)
     candidates = []
     for index in range(len(given.reputations)):
         reason = absence(given, index, leaves, twice)
-        candidates.append(Candidate(index, reason) if reason else _examine(given, index, openings.get(index)))
+        if index not in trainers and reason in (None, Reason.ABSENT):
+            candidates.append(
+                Candidate(index, Reason.NOT_DRAWN, measures=carried_measures(given.last, index))
+            )
+        elif reason:
+            candidates.append(Candidate(index, reason))
+        else:
+            candidates.append(_examine(given, index, openings.get(index)))
     return tuple(_check_copies(given, candidates))
 
 

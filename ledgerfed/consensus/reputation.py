@@ -6,6 +6,7 @@ Each node has one pair (a, b) as trainer and one as validator. Rules, one step p
 - R = (a + 1) / (a + b + 4), so a newcomer without evidence has 0.25;
 - absence adds nothing, so R moves towards the newcomer's value. A validator that scores only some of the
   updates gains only that share of evidence;
+- a trainer that is not drawn for a round takes no step;
 - influence of a trainer: from 0 at R <= 0.25 to 1 at R >= 0.40, times a / GROWTH up to 1, so a newcomer whose
   updates are all good has full influence after five rounds, not after two as under rules 1.
 
@@ -60,6 +61,8 @@ def step(evidence: Evidence, positive: int, negative: int) -> Evidence:
 
 def train_step(reputation: Reputation, reason: Reason, quality: int, round_number: int) -> Reputation:
     """Return the reputation after the verdict `reason`; `quality` (Q16) counts for an admitted update."""
+    if reason is Reason.NOT_DRAWN:
+        return reputation
     if reason is Reason.ADMITTED:
         trainer = step(reputation.trainer, quality, ONE - quality)
     else:

@@ -23,6 +23,7 @@ from typing import Final, TypeAlias
 import numpy as np
 
 from ledgerfed.aggregation.differences import decode_difference
+from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.neural.learner import Learner, Trained, Vector
@@ -62,7 +63,7 @@ def distrusted(last: Manifest | None) -> frozenset[int]:
     return frozenset(
         verdict.index
         for verdict, reputation in zip(last.verdicts, last.reputations, strict=True)
-        if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT) or not influence(reputation)
+        if (has_lapsed(verdict) and verdict.reason is not Reason.ABSENT) or not influence(reputation)
     )
 
 

@@ -6,6 +6,7 @@ Rules of error feedback. The residual is what compression has left out so far:
 - after validators found its update harmful the residual is dropped: it holds the rest of that update. After
   any other refusal, or a missed round, what was sent is lost and the residual stays;
 - running statistics have none (`neural.vectors.Compressor`);
+- a member that is not drawn keeps its residual, unless its last update was absent or refused;
 - members that distil keep none: their next difference from the consensus holds what was left out;
 - it is not stored, so a restart loses it, and with it at most a few rounds' small values.
 """
@@ -19,6 +20,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus import RoundInput, needed_shards, pass_gates, shard_limit
+from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.round_input import Candidate
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.errors import FitError, InvalidValueError
@@ -27,7 +29,7 @@ from ledgerfed.neural.scoring import scores_of_losses
 from ledgerfed.neural.vectors import Compressor, moved, read_difference, read_model
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import MAX_SAMPLES
-from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import GATED, NOT_HELD
 from ledgerfed.protocol.vector import VectorUpdate
@@ -130,7 +132,7 @@ class NetworkTask:
             self._training, self._compressor = training, Compressor(self._basis, training)
             self._compressor.residual = residual
         verdicts = () if start.last is None else start.last.verdicts
-        was_harmful = any(v.index == start.index and v.reason is Reason.LOW_SCORE for v in verdicts)
+        was_harmful = any(v.index == start.index and _may_have_been_harmful(v) for v in verdicts)
         if was_harmful or self._basis.public is not None:
             self._compressor.residual = np.zeros_like(self._compressor.residual)
         elif self._before is not None and self._before[0] == start.base.hash():
@@ -142,6 +144,11 @@ def _terms(config: FederationConfig) -> tuple[NetworkBasis, Training]:
     if config.network is None or config.training is None:
         raise InvalidValueError(f"the federation {config.name!r} exchanges {config.exchange}, not a network")
     return config.network, config.training
+
+
+def _may_have_been_harmful(verdict: Verdict) -> bool:
+    """Return whether a member's last update was harmful; after a round's pause, the reason is not known."""
+    return has_lapsed(verdict) if verdict.reason is Reason.NOT_DRAWN else verdict.reason is Reason.LOW_SCORE
 
 
 def _is_within_limit(given: RoundInput, index: int) -> bool:

@@ -10,7 +10,10 @@ Rules:
   commit window if that is longer. So one that lies about its pace at most doubles a long stage. If most
   never deliver, the wait ends twice the usual time after enough for a round have;
 - validators wait for the updates' shards as long again as most of them took, and at least that quarter of a
-  window; but not that quarter for a member that withheld its update in the last round.
+  window; but not that quarter for a member that withheld its update in the last round;
+- nobody waits for a member that is not drawn, and its leaf is not one of those that a seal needs;
+- if too few of the drawn have delivered a grace and twice the usual time after the commit window, the round
+  is aborted for a new draw. That is not done while all are drawn, or too few members are here for any round.
 """
 
 from __future__ import annotations
@@ -23,10 +26,12 @@ from enum import IntEnum
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import NotFoundError
+from ledgerfed.node.course import Course
 from ledgerfed.node.messages import PACE
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.quorum import at_least
+from ledgerfed.protocol.score import lower_median
 
 if TYPE_CHECKING:
     from ledgerfed.node.context import NodeContext
@@ -100,6 +105,7 @@ class Pacing:
 
     def __init__(self, node: NodeContext) -> None:
         self._node, self._chain = node, node.chain
+        self.course = Course(node)
         self._heard: dict[int, tuple[int, tuple[Pace, Pace]]] = {}
         self._first_round: int | None = None
         self._said = (Pace(), Pace())
@@ -125,10 +131,27 @@ class Pacing:
 
     def awaits_leaves(self) -> bool:
         """Return whether a member that is worth waiting for has sent no leaf yet."""
-        members = [index for index, address in enumerate(self._chain.view.members) if address != VACANT]
-        came = self._node.inbox.notebook.leaves.keys()
-        are_enough = at_least(self._chain.config.min_updates, members).is_met(came)
-        return not are_enough or self._awaits(Stage.TRAINING, members, came)
+        if self.course.finish() is not None or not self._have_enough_come():
+            return True
+        return self._awaits(Stage.TRAINING, self._trainers(), self._node.inbox.notebook.leaves.keys())
+
+    def calls_for_new_draw(self, has_turn: Callable[[], bool]) -> bool:
+        """Return whether this node now aborts an idle round; nodes try one block after the other.
+
+        The wait begins once the study `has_turn`, since no member trains before.
+        """
+        members = self._members()
+        if self._trainers() == members or self._have_enough_come() or self.course.finish() is not None:
+            return False
+        paces = self._paces(Stage.TRAINING, members & self._heard.keys())
+        able = (index for index, pace in paces.items() if not pace.is_out)
+        if not at_least(self._chain.config.min_updates, members).is_met(able) or not has_turn():
+            return False
+        times = [round(1000 * pace.seconds) for pace in paces.values() if pace.seconds]
+        usual = lower_median(times) / 1000 if times else 0.0
+        if self._node.work.clock() + SLACK < self._since("too few")[1] + 2 * usual:
+            return False
+        return self._chain.head >= self._since("new draw")[0] + self._grace() + self._node.index
 
     def awaits_scores(self, scorers: Collection[int], committed: Collection[int]) -> bool:
         """Return whether one of the `scorers` that is worth waiting for has not committed yet.
@@ -142,7 +165,8 @@ class Pacing:
 
     def awaits_updates(self, held: Collection[int]) -> bool:
         """Return whether to wait for more updates than those `held`; half the window is left for scoring."""
-        timing, due = self._node.timing, self._node.inbox.notebook.effective_leaves().keys()
+        timing = self._node.timing
+        due = self._node.inbox.notebook.effective_leaves().keys() & self.course.drawn()
         missing = due - {*held}
         if not missing or not timing.should_wait(eighths=4, spare=8):
             return False
@@ -152,6 +176,16 @@ class Pacing:
         came = max(began, self._since("updates")[0])
         grace = 2 if missing <= self._withheld() else self._grace()
         return self._chain.head < came + max(grace, came - began)
+
+    def _members(self) -> set[int]:
+        return {index for index, address in enumerate(self._chain.view.members) if address != VACANT}
+
+    def _trainers(self) -> set[int]:
+        return self._members() & self.course.drawn()
+
+    def _have_enough_come(self) -> bool:
+        enough = at_least(self._chain.config.min_updates, self._trainers())
+        return enough.is_met(self._node.inbox.notebook.leaves)
 
     def _awaits(self, stage: Stage, members: Collection[int], came: Collection[int]) -> bool:
         paces = self._paces(stage, members)

@@ -292,6 +292,11 @@ class FederationConfig(Document):
                 "members that distil send their predictions whole and do not gossip; leave out top_k and "
                 "gossip_steps"
             )
+        if read_network_basis(self.basis).public and (training.fraction < ONE or training.patience):
+            raise InvalidValueError(
+                "members that distil score by the models that they train in each round, and share no loss; "
+                "leave out fraction and patience"
+            )
         if self.aggregation.rule in BY_COORDINATE and training.top_k < ONE:
             raise InvalidValueError(
                 f"the rule {self.aggregation.rule} works on each coordinate, where most updates are zero "

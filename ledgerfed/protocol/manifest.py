@@ -58,6 +58,7 @@ class Reason(StrEnum):
     OFF_ROSTER = "V3:off-roster"
     REVERSED = "V7:reversed"
     EXCLUDED = "V7:excluded"
+    NOT_DRAWN = "not-drawn"
 
     @property
     def words(self) -> str:
@@ -91,6 +92,7 @@ _IN_WORDS = {
     Reason.OFF_ROSTER: "is not in the sum, as too few holders had its shares in time",
     Reason.REVERSED: "sent an update that points against the others'",
     Reason.EXCLUDED: "is left out of this fit, as its first update pointed against the others'",
+    Reason.NOT_DRAWN: "was not drawn to train",
 }
 
 
@@ -133,6 +135,11 @@ class Verdict(Record):
     def admitted(self) -> bool:
         """Whether the update entered the aggregation."""
         return self.reason is Reason.ADMITTED
+
+    @property
+    def is_left_out(self) -> bool:
+        """Whether the member's update was due in the round, and did not enter the aggregation."""
+        return self.reason not in (Reason.ADMITTED, Reason.NOT_DRAWN)
 
     @property
     def result(self) -> bytes:

@@ -2,6 +2,7 @@
 
 A payload is `LFV1`, the number of values as four little-endian bytes, and the keccak-256 of each shard. The
 shards are blobs of their own (`aggregation.differences`), so they travel and are aggregated one by one.
+Since rules 7 it begins with `LFV2` if the author's loss has stopped falling (`consensus.finish`).
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from ledgerfed.protocol.network_basis import MAX_SHARDS, MAX_VALUES
 VECTOR: Final = 3
 """The kind of the models that are made of these updates."""
 MAGIC: Final = b"LFV1"
+MAGIC_IF_STALLED: Final = b"LFV2"
 _HEADER: Final = struct.Struct("<4sI")
 MAX_PAYLOAD_BYTES: Final = _HEADER.size + 32 * MAX_SHARDS
 
@@ -35,6 +37,7 @@ class VectorUpdate:
     n_samples: int
     width: int
     shards: tuple[bytes, ...]
+    has_stalled: bool = False
 
     def __post_init__(self) -> None:
         require_hash("schema of an update", self.schema)
@@ -63,15 +66,17 @@ def split_hashes(data: bytes) -> tuple[bytes, ...]:
 
 def encode_vector(update: VectorUpdate) -> bytes:
     """Return the payload of an update, without the values in its opening."""
-    return _HEADER.pack(MAGIC, update.width) + b"".join(update.shards)
+    magic = MAGIC_IF_STALLED if update.has_stalled else MAGIC
+    return _HEADER.pack(magic, update.width) + b"".join(update.shards)
 
 
 def decode_vector(payload: bytes, opening: Opening) -> VectorUpdate:
     """Decode a payload together with its opening; InvalidValueError: it is no such update."""
-    if not _HEADER.size <= len(payload) <= MAX_PAYLOAD_BYTES or not payload.startswith(MAGIC):
+    if not _HEADER.size <= len(payload) <= MAX_PAYLOAD_BYTES or payload[:4] not in (MAGIC, MAGIC_IF_STALLED):
         raise InvalidValueError(
             f"the payload of a network's update begins with {MAGIC!r} and has {_HEADER.size} to "
             f"{MAX_PAYLOAD_BYTES} bytes, got {payload[:4]!r} and {len(payload)}"
         )
     width, shards = _HEADER.unpack_from(payload)[1], split_hashes(payload[_HEADER.size :])
-    return VectorUpdate(opening.schema, opening.base_model, opening.n_samples, width, shards)
+    has_stalled = payload.startswith(MAGIC_IF_STALLED)
+    return VectorUpdate(opening.schema, opening.base_model, opening.n_samples, width, shards, has_stalled)

@@ -92,7 +92,7 @@ def round_in_words(manifest: Manifest, names: Mapping[int, str]) -> Iterator[str
     admitted = [verdict for verdict in manifest.verdicts if verdict.admitted]
     yield f"{len(admitted)} members trained together"
     for verdict in manifest.verdicts:
-        if not verdict.admitted and verdict.index in names:
+        if verdict.is_left_out and verdict.index in names:
             yield f"without {names[verdict.index]}: it {verdict.reason.words}"
 
 

@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
+from ledgerfed.consensus.draw import drawn
 from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.commitment import Commitment, make_leaf
@@ -94,12 +95,16 @@ class TaskRun(MemoryRun):
     def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update | VectorUpdate]:
         """Return the round's updates by index; a member whose task has none sits the round out."""
         updates = {}
-        for index, task in enumerate(self.tasks):
+        for index in self.trainers():
             try:
-                updates[index] = task.update(self.start(index, history, self.models[-1]))
+                updates[index] = self.tasks[index].update(self.start(index, history, self.models[-1]))
             except (FitError, InvalidValueError) as error:  # the manifest shows it as absent
                 self.sat_out.append(SatOut(self.round, index, str(error)))
         return updates
+
+    def trainers(self) -> list[int]:
+        """Return the members that are drawn for this round, by index."""
+        return sorted(drawn(self.config, self.round, len(self.tasks), self.last))
 
     def checks_itself(self, index: int) -> bool:
         """Return whether a member tries its update at the gates before it commits."""
@@ -159,6 +164,7 @@ class TaskRun(MemoryRun):
             payloads=payloads,
             history=history,
             earlier=earlier,
+            last=self.last,
             shard=self.store.get,
         )
 

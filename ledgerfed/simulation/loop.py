@@ -35,16 +35,19 @@ class Until:
     """When rounds end: at the first of these that is set and holds.
 
     So many `rounds` were played; a fit has `converged`; a round was `aborted`, after which the same members
-    would send the same again; the members' batches are `spent`.
+    would send the same again; the members' batches are `spent`; `is_over` says so after a round.
     """
 
     rounds: int | None = None
     converged: bool = False
     aborted: bool = False
     spent: bool = False
+    is_over: Callable[[], bool] = lambda: False
 
     def ends_after(self, played: PlayedRound, run: Run) -> bool:
         """Return whether this round is the last for another reason than its number."""
+        if self.is_over():
+            return True
         if self.converged and played.has_converged:
             return True
         if self.aborted and played.is_aborted:

@@ -10,6 +10,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Final, TypeVar
 
 from ledgerfed.consensus.gates import COPY_OF, pass_gates
@@ -23,6 +24,7 @@ from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.reputation import NEWCOMER
+from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate, no_shards
 from ledgerfed.training.task import RoundStart
@@ -79,7 +81,7 @@ def unless_refused(start: RoundStart, update: _Made, shard: ReadShard = no_shard
     """Return the update; InvalidValueError: a gate would refuse it, with the reason and a remedy."""
     made = make_leaf(NOWHERE, start.round, start.index, update, keccak(b"self-check"))
     given = RoundInput(
-        start.config,
+        _without_draws(start.config),
         start.base,
         (NEWCOMER,) * (max(start.index, start.config.committee[-1]) + 1),
         unsigned_evidence(start.round, [made]),
@@ -116,6 +118,13 @@ def unsigned_evidence(round_number: int, made: Sequence[Commitment]) -> RoundEvi
     leaves = tuple(SignedLeaf(c.opening.index, c.leaf, 0, bytes(SIGNATURE_BYTES)) for c in made)
     seed = keccak(b"dry run" + word(round_number))
     return RoundEvidence(NOWHERE, round_number, seed, leaves, (), tuple(c.opening for c in made), (), ())
+
+
+def _without_draws(config: FederationConfig) -> FederationConfig:
+    """Return the configuration under which every update is examined: a late one may go into any round."""
+    if config.training is None or config.training.fraction == ONE:
+        return config
+    return replace(config, training=replace(config.training, fraction=ONE))
 
 
 def _foreseen(candidate: Candidate) -> Reason | None:

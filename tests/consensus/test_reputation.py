@@ -102,7 +102,15 @@ def test_every_reason_has_its_class():
         assert rule.train_step(start, reason, GOOD, 1).trainer.b == decayed
     for reason in (Reason.FAULT, Reason.EQUIVOCATION, Reason.FALSE_PROOF):
         assert rule.train_step(start, reason, GOOD, 1).trainer.b == decayed + 16 * ONE
-    named = {*HARD_REASONS, *STATISTICAL_REASONS, *OF_SUMS, Reason.ABSENT, Reason.QUARANTINED}
+    assert rule.train_step(start, Reason.NOT_DRAWN, GOOD, 1) == start
+    named = {
+        *HARD_REASONS,
+        *STATISTICAL_REASONS,
+        *OF_SUMS,
+        Reason.ABSENT,
+        Reason.QUARANTINED,
+        Reason.NOT_DRAWN,
+    }
     assert set(Reason) - named == {Reason.ADMITTED, Reason.EQUIVOCATION, Reason.FAULT}
 
 

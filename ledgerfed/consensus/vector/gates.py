@@ -24,6 +24,7 @@ from math import isqrt
 from ledgerfed.aggregation.shards import max_shard_bytes
 from ledgerfed.aggregation.vectors import squared_norm
 from ledgerfed.consensus.copies import Copied
+from ledgerfed.consensus.draw import STALLED
 from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import Candidate, PastUpdate, RoundInput, measured
 from ledgerfed.errors import InvalidValueError
@@ -46,7 +47,12 @@ def shards_of(candidate: Candidate) -> tuple[bytes, ...]:
 
 
 def check_form(config: FederationConfig, update: AnyUpdate) -> Reason | None:
-    """Return WRONG_SCHEMA unless the update names as many shards as the model has (gate V4)."""
+    """Return WRONG_SCHEMA unless the update names as many shards as the model has (gate V4).
+
+    Rules 6 cannot decode an update that says whether its author has stalled.
+    """
+    if config.rules is None and isinstance(update, VectorUpdate) and update.has_stalled:
+        return Reason.UNDECODABLE
     count = len(read_network_basis(config.basis).initial)
     fits = isinstance(update, VectorUpdate) and len(update.shards) == count
     return None if fits else Reason.WRONG_SCHEMA
@@ -78,6 +84,8 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
     norm = isqrt(candidate.square)
     samples = vector_of(candidate).n_samples
     measures = {"norm": norm, "samples": samples, "staleness": candidate.staleness}
+    if vector_of(candidate).has_stalled and config.training is not None:
+        measures[STALLED] = config.training.patience
     limit = config.gates.norm_bound << read_network_basis(config.basis).scale >> 16
     failed = (
         (samples < config.min_samples, Reason.TOO_FEW_SAMPLES),

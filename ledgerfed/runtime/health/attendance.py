@@ -16,8 +16,10 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.consensus.finish import Finish
 from ledgerfed.consensus.totals.plan import blocking_leavers, standing
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
+from ledgerfed.node.course import Course
 from ledgerfed.node.messages import ATTENDANCE
 from ledgerfed.node.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_ROWS, SIT_OUT, TERMS
 from ledgerfed.protocol.descent import Stage
@@ -54,6 +56,7 @@ class Attendance:
     ) -> None:
         self._node, self._clock = node, clock
         self._task = task_for(node.chain.config)
+        self._course = Course(node)
         self._run = os.urandom(_RUN_BYTES)
         self._heard: dict[int, tuple[bytes, Attends, float]] = {}
         self._word = Attends.READY
@@ -94,6 +97,13 @@ class Attendance:
             with suppress(InvalidValueError, NotFoundError, StoreError):  # the roles that need it report that
                 self._verdicts = digest, node.archive.manifest(digest).verdicts
         return self._verdicts[1] if self._verdicts[0] == digest else ()
+
+    def finish(self) -> Finish | None:
+        """Return how a network's training has ended; it counts as running until its last manifest is here."""
+        if self._course.is_known():
+            with suppress(InvalidValueError, NotFoundError, StoreError):  # the roles that need it report that
+                return self._course.finish()
+        return None
 
     def _listen(self, now: float) -> None:
         node = self._node
@@ -154,7 +164,7 @@ class Attendance:
         callers = at_least(config.faults + 1, range(len(view.members)))
         has_no_model = not view.certified and config.predecessor is None
         is_called = callers.is_met(leaves) or has_no_model or is_needed or self._task.TRAINS_EVERY_ROUND
-        if view.phase is Phase.OPEN and is_called:
+        if view.phase is Phase.OPEN and is_called and self.finish() is None:
             self._since = self._since or now
             self._wanted_at = now
         elif self._since is not None and now - self._wanted_at < REGATHER_SECONDS:

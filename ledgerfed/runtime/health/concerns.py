@@ -221,6 +221,7 @@ def _of_contract(
     if node is not None and node.runs:
         roster = None if node.standing is None else node.standing.roster
         is_told = any(one.stops for one in terms) or (roster is not None and bool(roster.halted_by))
+        is_told |= node.standing is not None and node.standing.finish is not None
         found += tuple(_of_this_member(node.note, at_home=at_home, is_told=is_told, is_needed=bool(roster)))
     return tuple(one for one in found if one.kind not in _OF_ROUNDS) if is_bare(home) else found
 
@@ -245,7 +246,7 @@ def concerns(
             break
     if live is not None and live.standing is not None:
         roster = live.standing.roster
-        is_complete = roster is not None and roster.is_complete
+        is_complete = live.standing.is_complete
         if not is_complete:
             found += [*_held_up(roster, live.away, name)] or _too_few(live.standing, live.away, name)
         if live.obstacle:
@@ -253,7 +254,8 @@ def concerns(
             what = f"This member's node cannot follow the rules in force: {live.obstacle}."
             found.append(Concern(RULES_MISSING, what, remedy, stops=True))
         is_explained = any(one.stops for one in found)
-        if roster is None or not (is_complete or roster.halted_by):
+        is_halted = roster is not None and bool(roster.halted_by)
+        if not is_complete and not is_halted:
             found += _turnout(
                 live.standing, live.turnout, away=live.away, name=name, now=now, is_explained=is_explained
             )

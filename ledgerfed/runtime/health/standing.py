@@ -8,6 +8,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from ledgerfed.consensus.finish import Finish
 from ledgerfed.network.peers_note import NOTE_SECONDS, read_note
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
@@ -52,7 +53,8 @@ class LedgerSummary:
     `owner` is an address, None if nobody is. `announced`: the next epoch waits for the end of the round.
     `last_certified` is the number of the newest certified round, `absent` sent no update in it, and `aborts`
     came after it. `announced_by_owner`: no quorum has signed the announcement. Only a node knows the
-    `roster`, and only the scheme `sum` has one.
+    `roster`, and only the scheme `sum` has one. Only a node knows, too, how a network's training has come
+    to its `finish`.
     """
 
     contract_version: int
@@ -71,6 +73,12 @@ class LedgerSummary:
     aborts: tuple[Abort, ...] = ()
     absent: tuple[int, ...] = ()
     roster: RosterSummary | None = None
+    finish: Finish | None = None
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether no further round is due: a plan of sums is complete, or a network's training finished."""
+        return self.finish is not None or (self.roster is not None and self.roster.is_complete)
 
     @property
     def senders(self) -> tuple[int, ...]:
@@ -79,7 +87,11 @@ class LedgerSummary:
 
     @classmethod
     def of(
-        cls, state: FederationState, verdicts: Sequence[Verdict] = (), roster: RosterSummary | None = None
+        cls,
+        state: FederationState,
+        verdicts: Sequence[Verdict] = (),
+        roster: RosterSummary | None = None,
+        finish: Finish | None = None,
     ) -> LedgerSummary | None:
         """Return how a state stands, with its last certified round's `verdicts`; None before the founding."""
         if state.genesis is None:
@@ -104,6 +116,7 @@ class LedgerSummary:
             ),
             absent=tuple(verdict.index for verdict in verdicts if verdict.reason is Reason.ABSENT),
             roster=roster,
+            finish=finish,
         )
 
 
@@ -207,6 +220,8 @@ def _standing(noted: Mapping[str, Any]) -> LedgerSummary:
     fields["aborts"] = tuple(Abort(**abort) for abort in noted.get("aborts", ()))
     if noted.get("roster"):
         fields["roster"] = RosterSummary(**_with_tuples(noted["roster"]))
+    if noted.get("finish"):
+        fields["finish"] = Finish(**noted["finish"])
     return LedgerSummary(**fields)
 
 

@@ -101,7 +101,9 @@ class StateReporter:
                 self._block = agent.view.block
                 self._watch.saw(self._block)
             turnout = attendance.look()
-            standing = LedgerSummary.of(agent.view, attendance.verdicts(), roster_summary(agent.node))
+            standing = LedgerSummary.of(
+                agent.view, attendance.verdicts(), roster_summary(agent.node), attendance.finish()
+            )
             self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
             self._certified = len(agent.view.certified)
             self._judge_end(agent)

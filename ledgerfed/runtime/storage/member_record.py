@@ -88,5 +88,5 @@ def signed_statement(directory: Path) -> bytes:
 def refusals(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
     """Yield who was not admitted to a round, and why."""
     for verdict in manifest.verdicts:
-        if not verdict.admitted and verdict.index < len(names):
+        if verdict.is_left_out and verdict.index < len(names):
             yield f"{names[verdict.index]} {verdict.reason.words}"

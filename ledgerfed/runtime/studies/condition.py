@@ -38,7 +38,7 @@ class StudyState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StudyCondition:
-    """A study's `state`, with a `reason` if it is paused or has failed.
+    """A study's `state`, with a `reason` if it is paused, has failed, or is a finished training.
 
     So many rounds are `certified`, the newest with the number `last_round`. Unless the `node_runs`, this is
     how things stood when it stopped.
@@ -108,8 +108,7 @@ def _shrunk(
     paused = departures(record, file, consortium.addresses, own).paused
     if own in record.leavers:
         return StudyState.LEAVING, paused
-    roster = None if sight is None or sight.standing is None else sight.standing.roster
-    is_complete = roster is not None and roster.is_complete
+    is_complete = sight is not None and sight.standing is not None and sight.standing.is_complete
     return (StudyState.PAUSED, paused) if paused and not is_complete else None
 
 
@@ -121,7 +120,9 @@ def _noted(sight: NodeSight | None) -> tuple[StudyState, str]:
     roster = sight.standing.roster
     if roster is not None and roster.halted_by:
         return StudyState.PAUSED, "a member whose rows are in its sums has left, so its plan halts for good"
-    is_complete = roster is not None and roster.is_complete
+    if (finish := sight.standing.finish) is not None:
+        return StudyState.FINISHED, finish.words
+    is_complete = sight.standing.is_complete
     if sight.objection and not is_complete:
         return StudyState.PAUSED, sight.objection
     return (StudyState.FINISHED if is_complete or sight.is_finished else StudyState.RUNNING), ""

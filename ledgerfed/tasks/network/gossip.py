@@ -4,6 +4,7 @@ Rules:
 - a `gossip` request names a base model, a round, a step and a shard. The answer is that shard of the newest
   difference, if it is of that step or a later one; nothing, if it is still to come; or NEVER;
 - only a node's own neighbours are answered, so two members gossip if both topologies say so;
+- a neighbour that is not drawn for the round is not asked;
 - a node waits for a neighbour as long as its own step took, and at least LEAST_PATIENCE. After each wait in
   vain it leaves out twice as many waits, so a slow or silent neighbour costs little.
 """
@@ -18,6 +19,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.aggregation.shards import max_shard_bytes
+from ledgerfed.consensus.draw import drawn
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.neural.gossip import Shown, distrusted, gossip
 from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
@@ -78,7 +80,11 @@ class Gossiping:
         number = 0
         counts = []
         began = time.monotonic()
-        trusted = {*self._neighbours()} - distrusted(self._last())
+        last = self._last()
+        neighbours = {*self._neighbours()} & drawn(
+            config, round_number, len(self._node.chain.view.members), last
+        )
+        trusted = neighbours - distrusted(last)
         try:
             shown = next(steps)
             while True:
@@ -90,7 +96,7 @@ class Gossiping:
                 shown = steps.send(heard)
         except StopIteration as done:
             trained: Trained = done.value
-        said = f"averaged with {', '.join(counts)} of {len(self._neighbours())} neighbours"
+        said = f"averaged with {', '.join(counts)} of {len(neighbours)} neighbours"
         self._node.reporter.queue(GOSSIP, said)
         return trained
 

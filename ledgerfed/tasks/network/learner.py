@@ -1,19 +1,27 @@
 """A network in a node: the member's learner trains and scores beside the agent, which never waits for it.
 
-The node takes part in every round. `tasks.network.training` makes its updates, `tasks.network.scoring` its
-scores, and `node.pacing` says how long the others wait for either.
+The node trains in every round for which it is drawn, until the training is finished (`node.course`), and
+scores in all. `tasks.network.training` makes its updates, `tasks.network.scoring` its scores, and
+`node.pacing` says how long the others wait for either.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+
 from ledgerfed.consensus import RoundInput
+from ledgerfed.consensus.finish import Finish
+from ledgerfed.neural.early_stopping import has_stalled
 from ledgerfed.neural.learner import Learner
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.pacing import Pacing
 from ledgerfed.node.task import NodeTask
+from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.released import keep_released
+from ledgerfed.tasks.network.counting_learner import CountingLearner
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.scoring import OwnLoss, Scoring
 from ledgerfed.tasks.network.shared_learner import SharedLearner
@@ -26,7 +34,7 @@ class NodeNetwork(NodeTask):
 
     `learner` gets one call at a time. A `scorer` is a second learner on the same data, which evaluates while
     the first one trains; without it, a long training keeps a validator from scoring. `metrics` keeps what
-    both report.
+    both report. `rest` is called while the training is finished, to end the workers.
     """
 
     def __init__(
@@ -35,9 +43,12 @@ class NodeNetwork(NodeTask):
         learner: Learner,
         scorer: Learner | None = None,
         metrics: MetricsLog | None = None,
+        rest: Callable[[], None] = lambda: None,
     ) -> None:
-        trains = SharedLearner(learner)
-        evaluates = trains if scorer is None else SharedLearner(scorer)
+        trains = SharedLearner(CountingLearner(learner, self._certified))
+        evaluates = trains if scorer is None else SharedLearner(CountingLearner(scorer, self._certified))
+        self._rest = rest
+        self._told: Finish | None = None
         self._node = node
         self.metrics = metrics or MetricsLog()
         self._training = Training(node, trains, self.metrics)
@@ -45,6 +56,7 @@ class NodeNetwork(NodeTask):
         self._loss = OwnLoss(node, evaluates, self.metrics)
         self._opened_at = b""
         self.pacing: Pacing = Pacing(node)
+        self._course = self.pacing.course
 
     def follow(self) -> None:
         """Take in what the work beside the agent has done, and tell the others this member's pace."""
@@ -59,9 +71,26 @@ class NodeNetwork(NodeTask):
         node.reporter.report_queued()
         for line in (*node.fetcher.shards.progress(), *self.metrics.new_notes()):
             node.reporter.report("note", line)
+        self._follow_finish()
 
     def update(self, start: RoundStart) -> VectorUpdate:
-        return self._training.update(start)
+        """Return the update; with a `patience`, it says whether the member's loss has stopped falling."""
+        patience = 0 if start.config.training is None else start.config.training.patience
+        if not patience:
+            return self._training.update(start)
+        if self._loss.is_due():
+            raise PendingError("the member's client is evaluating the newest model")
+        update = self._training.update(start)
+        models = {done.round: done.model for done in self._node.chain.view.certified}
+        losses = self.metrics.losses(start.index, models)
+        return replace(update, has_stalled=has_stalled(losses, [*models], patience))
+
+    def may_send(self) -> bool:
+        return self._course.finish() is None and self._node.index in self._course.drawn()
+
+    def is_finished(self) -> bool:
+        """Return whether the training is finished, and no epoch is announced that might resume it."""
+        return self._finish() is not None and self._node.chain.view.next_epoch is None
 
     def release(self, opening: Opening, payload: bytes) -> None:
         """Let peers pull the shards of the update that this node opens."""
@@ -71,8 +100,8 @@ class NodeNetwork(NodeTask):
         return self._scoring.scores(index, given, held)
 
     def has_more_to_tell(self) -> bool:
-        """Return whether the newest model's loss on the member's data is still to be reported."""
-        return self._loss.is_due()
+        """Return whether the newest model's loss on the member's data, or the finish, is to be reported."""
+        return self._loss.is_due() or self._finish() != self._told
 
     def close(self) -> None:
         """End the work beside the agent. A call of the learner runs on until its owner closes the client."""
@@ -85,6 +114,23 @@ class NodeNetwork(NodeTask):
 
     def news(self) -> object:
         return self._node.chain.view.opened_at
+
+    def _certified(self) -> Iterator[int]:
+        return (done.round for done in self._node.chain.view.certified)
+
+    def _finish(self) -> Finish | None:
+        return self._course.finish() if self._course.is_known() else None
+
+    def _follow_finish(self) -> None:
+        """Once the last model is evaluated, say that the training is finished, and end the workers."""
+        if self._loss.is_due():
+            return
+        finish = self._finish()
+        if finish is not None:
+            self._rest()
+            if finish != self._told:
+                self._node.reporter.report("finished", finish.words, round_number=finish.round)
+        self._told = finish
 
 
 keep_released(__name__)

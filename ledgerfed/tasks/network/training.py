@@ -3,7 +3,7 @@
 Rules:
 - one training runs at a time, from the model that was in force when it began;
 - an update is offered to every round until it is opened, as long as gate V4 accepts the age of its base
-  model. So one that misses its round counts in the next open one;
+  model. So one that misses its round counts in the next open one for which its member is drawn;
 - its shards are drafts, which no peer can pull, until the node opens the update (threats N2, C6);
 - a training that fails costs the round in which it began. The next round tries again.
 """
@@ -13,6 +13,7 @@ from __future__ import annotations
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.consensus.draw import has_draws
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.node.context import NodeContext
@@ -134,7 +135,8 @@ class Training:
         elif self._job is not None:
             said = (
                 f"the training took more than the {now.config.gates.stale_rounds} rounds by which an update "
-                "may be late; train fewer steps a round, or ask for a larger `stale_rounds`"
+                f"may be late{', or this member was not drawn in time' * has_draws(now.config)}; train fewer "
+                "steps a round, or ask for a larger `stale_rounds`"
             )
             reporter.report("sit out", said, round_number=began.round)
         self._start = self._job = None

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.network.links import Links
+from ledgerfed.neural.early_stopping import has_stalled
 from ledgerfed.neural.gossip import Shown, distrusted, gossip
 from ledgerfed.neural.learner import Learner
 from ledgerfed.neural.task import NetworkTask
@@ -20,6 +21,7 @@ from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.simulation.shards import MemoryShards, sizes_with_shards
+from ledgerfed.tasks.network.counting_learner import CountingLearner
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.training.task import SatOut
 
@@ -48,11 +50,13 @@ class NetworkRun(TaskRun):
     ) -> None:
         self.shards = MemoryShards(genesis)
         self._genesis = genesis
-        self._learners = learners
+        self._certified: dict[int, bytes] = {}
+        self._given = learners
+        self._learners = [CountingLearner(one, self._certified.keys) for one in learners]
         self._links = links or Links()
         self._keep_models = keep_models
         self.metrics = metrics or MetricsLog()
-        self.members = [NetworkTask(config, one, self.shards, self.metrics.trained) for one in learners]
+        self.members = [NetworkTask(config, one, self.shards, self.metrics.trained) for one in self._learners]
         self.bytes_sent: dict[int, int] = {}
         self.unscored: list[SatOut] = []
         self.unmeasured: list[SatOut] = []
@@ -62,6 +66,7 @@ class NetworkRun(TaskRun):
         """Play a round, let the members evaluate its model, and drop the shards that are not kept."""
         played = super().next_round()
         if not played.is_aborted:
+            self._certified[self.round] = self.models[-1].hash()
             self._evaluate()
         models = self.models if self._keep_models else [self.models[0], self.models[-1]]
         kept = {digest for model in models for digest in model.shards}
@@ -77,7 +82,7 @@ class NetworkRun(TaskRun):
         from ledgerfed.tasks.network.simulation.nodes import NetworkMember
 
         shards = self._genesis if index == 0 else ()
-        return NetworkMember(name, self._learners[index], signer, shards, self.metrics)
+        return NetworkMember(name, self._given[index], signer, shards, self.metrics)
 
     def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
         """Return the committee's scores, and note the sizes of the updates and who abstains."""
@@ -91,6 +96,21 @@ class NetworkRun(TaskRun):
 
     def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update | VectorUpdate]:
         """Return the round's updates by index; a member whose client fails in any step sits the round out."""
+        updates = self._trained(history)
+        patience = 0 if self.config.training is None else self.config.training.patience
+        if not patience:
+            return updates
+
+        def stalls(index: int) -> bool:
+            return has_stalled(self.metrics.losses(index, self._certified), [*self._certified], patience)
+
+        return {
+            index: replace(update, has_stalled=stalls(index))
+            for index, update in updates.items()
+            if isinstance(update, VectorUpdate)
+        }
+
+    def _trained(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update | VectorUpdate]:
         basis = self.config.network
         training = self.config.training
         if basis is None or training is None or not training.gossip_steps:
@@ -98,7 +118,7 @@ class NetworkRun(TaskRun):
         starts = [self.start(index, history, self.models[-1]) for index in range(len(self.members))]
         base = self.members[0].base_vector(starts[0])
         everyone = range(len(starts))
-        running = {i: gossip(self._learners[i], basis, training, base, self.round) for i in everyone}
+        running = {i: gossip(self._learners[i], basis, training, base, self.round) for i in self.trainers()}
         shown: dict[int, Shown] = {}
         updates: dict[int, VectorUpdate] = {}
 

@@ -1,0 +1,82 @@
+"""Draws the members that train in a round, if a network's `fraction` is below 1.
+
+Rules:
+- members are ordered by keccak("LF1D", schema, round, index). Nothing in that is a member's to choose. The
+  transcript would be: who proposes the evidence can sign it in any number of ways;
+- a member is **reliable** unless the last certified round found its update absent or refused, or left it
+  without influence. Before the first certified round all are;
+- members are drawn in that order until enough reliable ones are: the `fraction` of all reliable ones, rounded
+  to the nearest, and at least `min_updates`. So one that is switched off or shut out takes nobody's place,
+  and gets its chance to come back;
+- each round that was aborted since the last certified one doubles that number;
+- the verdict on a member that is not drawn repeats what the last one said of it.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from ledgerfed.consensus.reputation import influence
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
+from ledgerfed.protocol.score import ONE
+
+LAPSED: Final = "lapsed"
+"""The measure of a member that is not drawn, and whose last update was absent or refused."""
+STALLED: Final = "stalled"
+"""The measure with the `patience` for which a member's loss has not fallen (`consensus.finish`)."""
+_MOST_DOUBLINGS: Final = 20
+
+
+def has_draws(config: FederationConfig) -> bool:
+    """Return whether only a share of the members trains in a round."""
+    return config.training is not None and config.training.fraction < ONE
+
+
+def share_among(config: FederationConfig, members: int) -> int:
+    """Return the `fraction` of so many members, before `min_updates` raises it."""
+    fraction = ONE if config.training is None else config.training.fraction
+    return (fraction * members + ONE // 2) // ONE
+
+
+def drawn(config: FederationConfig, number: int, members: int, last: Manifest | None) -> frozenset[int]:
+    """Return those of so many registry indices that train in round `number`, which follows the `last`."""
+    if not has_draws(config):
+        return frozenset(range(members))
+    reliable = {index for index in range(members) if _is_reliable(last, index)}
+    aborted = max(0, number - 1 - (0 if last is None else last.round))
+    left = max(config.min_updates, share_among(config, len(reliable))) << min(aborted, _MOST_DOUBLINGS)
+    seed = b"LF1D" + config.schema + word(number)
+    found = set()
+    for index in sorted(range(members), key=lambda index: keccak(seed + word(index))):
+        if left:
+            found.add(index)
+            left -= index in reliable
+    return frozenset(found)
+
+
+def has_lapsed(verdict: Verdict) -> bool:
+    """Return whether a member's update was absent or refused in the last round for which it was drawn."""
+    if verdict.reason is Reason.NOT_DRAWN:
+        return LAPSED in dict(verdict.measures)
+    return not verdict.admitted
+
+
+def carried_measures(last: Manifest | None, index: int) -> tuple[tuple[str, int], ...]:
+    """Return the measures of a member that is not drawn in the round after the `last`."""
+    if last is None or index >= len(last.verdicts):
+        return ()
+    verdict = last.verdicts[index]
+    if has_lapsed(verdict):
+        return ((LAPSED, 1),)
+    return tuple((name, value) for name, value in verdict.measures if name == STALLED)
+
+
+def _is_reliable(last: Manifest | None, index: int) -> bool:
+    if last is None:
+        return True
+    is_known = index < len(last.verdicts)
+    return is_known and not has_lapsed(last.verdicts[index]) and influence(last.reputations[index]) > 0

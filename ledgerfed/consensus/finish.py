@@ -1,0 +1,75 @@
+"""Says from the certified rounds whether a network's training is finished, so all nodes say the same.
+
+Rules:
+- it is finished after `rounds` certified rounds;
+- with `patience`, each update says in one bit whether its author's loss has not fallen for so many certified
+  rounds. The training is finished when more than half of the members say so, and more than f. Only those
+  count whose last update was admitted, and only what they said under this patience or a longer one;
+- an update speaks of the models before its round. So the best model, by the median member, is the one that
+  was certified `patience` + 1 rounds before the last;
+- honest members send no update once it is finished. An epoch with more `rounds` or `patience` resumes it.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ledgerfed.consensus.draw import STALLED, has_lapsed
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.quorum import at_least
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Finish:
+    """A training that has ended after so many `certified` rounds, the last with the number `round`.
+
+    If it stopped early, it has the `patience` that ran out, and the number of the `best_round`.
+    """
+
+    certified: int
+    round: int
+    patience: int | None = None
+    best_round: int | None = None
+
+    @property
+    def words(self) -> str:
+        """Why it has ended, to follow "finished: "."""
+        if self.patience is None:
+            return f"it has its {_rounds(self.certified, 'certified ')}"
+        return (
+            f"most members' losses did not fall for {_rounds(self.patience)}, so it stopped in round "
+            f"{self.round}; round {self.best_round} was best"
+        )
+
+
+def finish_of(config: FederationConfig, certified: Sequence[int], last: Manifest | None) -> Finish | None:
+    """Return how the training has ended, or None.
+
+    `certified` are the numbers of the certified rounds. Without the `last` one's manifest, only their count
+    can end it.
+    """
+    training = config.training
+    if training is None or not certified:
+        return None
+    if training.patience and last is not None and _have_most_stalled(config, training.patience, last):
+        best = certified[max(0, len(certified) - training.patience - 2)]
+        return Finish(
+            certified=len(certified), round=certified[-1], patience=training.patience, best_round=best
+        )
+    if 0 < training.rounds <= len(certified):
+        return Finish(certified=len(certified), round=certified[-1])
+    return None
+
+
+def _have_most_stalled(config: FederationConfig, patience: int, last: Manifest) -> bool:
+    voters = [verdict.index for verdict in last.verdicts if not has_lapsed(verdict)]
+    stalled = (v.index for v in last.verdicts if dict(v.measures).get(STALLED, 0) >= patience)
+    return at_least(max(len(voters) // 2, config.faults) + 1, voters).is_met(stalled)
+
+
+def _rounds(count: int, kind: str = "") -> str:
+    return f"{count} {kind}round{'s' * (count != 1)}"

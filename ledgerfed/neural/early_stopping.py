@@ -1,0 +1,17 @@
+"""A member's one bit for early stopping; `consensus.finish` counts the members' bits."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+
+def has_stalled(losses: Mapping[int, float], certified: Sequence[int], patience: int) -> bool:
+    """Return whether none of the last `patience` certified models has a lower loss than all before.
+
+    `losses` are the member's own by round, and `certified` the numbers of the certified rounds. A member that
+    could not evaluate the newest model does not know, and says no.
+    """
+    if not patience or not certified or certified[-1] not in losses:
+        return False
+    best = min(losses, key=lambda number: (losses[number], number))
+    return sum(number > best for number in certified) >= patience
