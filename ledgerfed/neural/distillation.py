@@ -10,20 +10,20 @@ data, which follows, makes it forget classes that the member lacks. A restart lo
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final, Protocol
+from typing import Final, Protocol
 
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, StoreError
 from ledgerfed.models.safetensors import read_stored
 from ledgerfed.neural.client_calls import Array, CheckedClient, Config
-from ledgerfed.neural.clients import Client, require_finite, round_config
+from ledgerfed.neural.clients import Client, require_finite
 from ledgerfed.neural.export import write_arrays
 from ledgerfed.neural.learner import Evaluated, Trained, Vector
 from ledgerfed.neural.public_set import PublicSet
+from ledgerfed.neural.round_config import MemberConfig, round_config, with_keys
 from ledgerfed.neural.time_limit import Turns
 from ledgerfed.neural.vectors import model_shards
 from ledgerfed.protocol.hashing import keccak
@@ -63,7 +63,7 @@ def found_distillation(
     public: PublicSet,
     *,
     shard_size: int = SHARD_SIZE,
-    config: Mapping[str, Any] | None = None,
+    config: MemberConfig | None = None,
 ) -> tuple[NetworkBasis, list[bytes]]:
     """Return the basis of a federation that distils on `public`, and the shards of its genesis: all zeros.
 
@@ -96,7 +96,7 @@ class DistillingLearner:
         client: Client,
         basis: NetworkBasis,
         public: PublicSet,
-        config: Mapping[str, Any] | None = None,
+        config: MemberConfig | None = None,
         *,
         timeout: float | None = None,
         state: Path | None = None,
@@ -115,7 +115,7 @@ class DistillingLearner:
             public,
             basis.tensors[0].shape,
         )
-        self._config, self._turns, self._state = dict(config or {}), Turns(timeout), state
+        self._config, self._turns, self._state = with_keys(config or {}), Turns(timeout), state
         self._own: _Own | None = None
 
     @property

@@ -3,6 +3,7 @@
 Rules:
 - a task gives its members as a run in memory, and says `Until` when they play; it gets `PlayedRounds`;
 - every round is reported once, whether it was certified or aborted;
+- no round follows once a network's training is finished (`consensus.finish`);
 - on a chain the same members are nodes, so the same models are certified;
 - nodes wait for ever for a batch that too few have, so secure sums are first counted in memory.
 
@@ -20,6 +21,7 @@ from typing import Final
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR
 from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.simulation.ending import Ending
 from ledgerfed.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.simulation.run import MemoryRun, Run
 
@@ -81,8 +83,16 @@ def play_task(
     Raises:
         ConfigurationError: the workspace is not empty.
     """
+    ending = Ending(run.config)
+
+    def watch_too(played: PlayedRound, model: GlobalModel, read: ReadShard) -> None:
+        ending.watch(played, model, read)
+        watch(played, model, read)
+
+    is_over = until.is_over
+    until = replace(until, is_over=lambda: ending.finish is not None or is_over())
     if workspace is None:
-        return play_rounds(run, until, watch)
+        return ending.added_to(play_rounds(run, until, watch_too))
     from ledgerfed.simulation.chain_run import on_chain
 
     rehearsal = None
@@ -91,7 +101,7 @@ def play_task(
         check_rehearsal(rehearsal)
         until = Until(rounds=len(rehearsal.decided))
     with on_chain(workspace, run, names) as nodes:
-        played = play_rounds(nodes, until, watch)
+        played = ending.added_to(play_rounds(nodes, until, watch_too))
     if rehearsal is None:
         return played
     return replace(played, sat_out=rehearsal.sat_out, rehearsal=rehearsal)

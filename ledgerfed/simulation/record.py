@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from ledgerfed.consensus.finish import Finish
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.simulation.shards import MemoryShards
@@ -39,11 +40,21 @@ class PlayedRound:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
+class KeptModel:
+    """The `model` that a `round` certified, with its `shards`."""
+
+    round: int
+    model: GlobalModel
+    shards: MemoryShards
+
+
+@dataclass(frozen=True, slots=True, eq=False)
 class PlayedRounds:
     """What rounds leave: the last certified `model` with its `shards`, and who sent no update or no scores.
 
     Rounds in memory also leave the `models` of all certified rounds and, if updates are open, each round's
-    `payload_sizes` in bytes, by index. Secure sums on a chain have their `rehearsal` in memory.
+    `payload_sizes` in bytes, by index. Secure sums on a chain have their `rehearsal` in memory. A network
+    that stopped early has its `finish`, and the `best` model.
     """
 
     rounds: tuple[PlayedRound, ...]
@@ -54,6 +65,8 @@ class PlayedRounds:
     models: tuple[GlobalModel, ...] = ()
     payload_sizes: tuple[Mapping[int, int], ...] = ()
     rehearsal: PlayedRounds | None = None
+    finish: Finish | None = None
+    best: KeptModel | None = None
 
     @property
     def decided(self) -> tuple[Manifest, ...]:

@@ -10,7 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
+from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.membership.optimizer_plan import proximal_keys
@@ -22,6 +23,7 @@ from ledgerfed.neural.distillation import DistillingLearner, found_distillation
 from ledgerfed.neural.export import write_safetensors
 from ledgerfed.neural.learner import Learner
 from ledgerfed.neural.public_set import read_public
+from ledgerfed.neural.round_config import MemberConfig, RoundNumber, with_keys
 from ledgerfed.neural.time_limit import Turns
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.hashing import to_hex
@@ -34,7 +36,7 @@ from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.simulation.recording import recording
@@ -66,11 +68,11 @@ def simulate_network(
     topology: str = FULL,
     degree: int = DEGREE,
     public: str | os.PathLike[str] | Array | None = None,
-    config: Mapping[str, Any] | None = None,
+    config: MemberConfig | None = None,
     timeout: float | None = None,
     workspace: str | os.PathLike[str] | None = None,
     mlflow: str | None = None,
-    on_round: Callable[[int, list[Array]], None] | None = None,
+    on_round: Callable[[int, list[Array]], object] | None = None,
     on_progress: Callable[[str], None] | None = None,
 ) -> NetworkSimulation:
     """Train the members' clients together, with the gates, scores and rule that real nodes use.
@@ -87,11 +89,12 @@ def simulate_network(
         server_learning_rate, server_momentum, beta_1, beta_2, tau: its numbers, by default Flower's.
         proximal_mu: the weight of FedProx's term, which `fit` finds in its `config`.
         public: a data set, as a file or an array. Members then distil, and their architectures may differ.
-        config: further keys for the clients' `config`.
+        config: further keys for the clients' `config`, or a function that returns them for round 1, 2, ...
         timeout: seconds after which a call of a client counts as hanging.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
         mlflow: the URL of an MLflow server, or "sqlite:///mlflow.db"; it gets the metrics of each round.
-        on_round: gets the number and the parameters of each certified round.
+        on_round: gets the number and the parameters of each certified round. If it returns True, no further
+            round follows.
         on_progress: is told each round; by default a terminal shows them.
 
     docs/networks.md has the details. A client that fails sits that round out, with a warning and a note.
@@ -126,7 +129,13 @@ def simulate_network(
             "the nodes of a workspace train one after the other, and cannot gossip; leave out workspace or "
             "gossip_steps, or run real nodes"
         )
-    config = {**(config or {}), **proximal_keys(chosen.plan.training(Training()))}
+    if config is not None and not callable(config) and not hasattr(config, "keys"):
+        raise InvalidValueError(
+            f"config is a dict, or a function of the round that returns one; got {config!r:.80}"
+        )
+    config = with_keys(config or {}, above=proximal_keys(chosen.plan.training(Training())))
+    if callable(config):
+        config(1)  # a function that fails does so before any client trains
     basis, genesis, learners = _founded(named, public, config, timeout)
     directory = None if workspace is None else Path(workspace)
     agreed = chosen.configuration(basis, len(named))
@@ -136,20 +145,26 @@ def simulate_network(
         progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell,
     ):
         announce = announcing(tell, rounds)
+        stopped: list[str] = []
 
         def watch(played: PlayedRound, model: GlobalModel, read: ReadShard) -> None:
             record(played)
             announce(played, model, read)
             if on_round is not None and not played.is_aborted:
-                on_round(played.number, to_arrays(basis.tensors, read_model(basis, model, read)))
+                answer = on_round(played.number, to_arrays(basis.tensors, read_model(basis, model, read)))
+                if _is_true(answer):
+                    stopped.append(f"on_round stopped the run after round {played.number}")
 
-        played = play_task(run, Until(rounds=rounds), watch, workspace=directory, names=[*named])
+        until = Until(rounds=rounds, is_over=lambda: bool(stopped))
+        played = play_task(run, until, watch, workspace=directory, names=[*named])
     notes = (*_notes([*named], played, run.unmeasured), *run.metrics.notes())
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
+    notes += draw_notes(run.config, len(named))
     for note in notes:
         warnings.warn(note, stacklevel=2)
     notes += lighter_updates(played.decided, lambda index: repr([*named][index]))
+    notes += (*finish_notes(played.finish), *stopped)
     certified = {one.round: one.model for one in played.decided}
     metrics = standing(run.metrics.entries(), run.config.genesis_model().hash(), certified)
     return NetworkSimulation(basis, learners, played, (*notes, *caveats(run.config)), metrics)
@@ -184,36 +199,41 @@ class NetworkSimulation:
         """The hash of the last certified model."""
         return to_hex(self._played.model.hash())
 
+    @property
+    def best_round(self) -> int | None:
+        """The round whose model was best for most members, if `patience` ended the run; else None."""
+        return None if self._played.best is None else self._played.best.round
+
     def manifests(self) -> tuple[Manifest, ...]:
         """Return the manifests of the certified rounds, oldest first."""
         return self._played.decided
 
-    def parameters(self, member: object = None) -> list[Array]:
-        """Return the last certified model as a client takes it."""
+    def parameters(self, member: object = None, *, best: bool = False) -> list[Array]:
+        """Return the last certified model, or that of the `best_round`, as a client takes it."""
+        kept = self._kept(best=best)
         if (own := self._student(member)) is not None:
             return own.parameters
-        model = self._played.model
-        read = self._played.shards.get
-        return to_arrays(self.basis.tensors, read_model(self.basis, model, read))
+        return to_arrays(self.basis.tensors, read_model(self.basis, kept.model, kept.shards.get))
 
-    def save(self, path: str | os.PathLike[str], member: object = None) -> None:
-        """Write the last certified model as safetensors."""
+    def save(self, path: str | os.PathLike[str], member: object = None, *, best: bool = False) -> None:
+        """Write the last certified model, or that of the `best_round`, as safetensors."""
+        kept = self._kept(best=best)
         if (own := self._student(member)) is not None:
             own.save(Path(path))
             return
-        model = self._played.model
-        number = self.manifests()[-1].round
-        write_safetensors(Path(path), self.basis, model, self._played.shards.get, round_number=number)
+        write_safetensors(Path(path), self.basis, kept.model, kept.shards.get, round_number=kept.round)
 
     def evaluate(self) -> pd.DataFrame:
         """Return each member's loss and metrics for the last model; `error` says why a client gave none."""
         import pandas as pd
 
         vector = read_model(self.basis, self._played.model, self._played.shards.get)
+        certified = [one.round for one in self.manifests()]
+        number = RoundNumber.among(certified[-1], certified)
         rows: list[dict[str, Any]] = []
         for name, learner in self._learners.items():
             try:
-                one = learner.evaluate(vector, self.manifests()[-1].round)
+                one = learner.evaluate(vector, number)
             except FitError as error:
                 rows.append({"member": name, "error": str(error)})
             else:
@@ -246,6 +266,17 @@ class NetworkSimulation:
             for verdict in one.result.verdicts
         )
 
+    def _kept(self, *, best: bool) -> KeptModel:
+        played = self._played
+        if not best:
+            return KeptModel(played.decided[-1].round, played.model, played.shards)
+        if played.best is None:
+            raise NotFoundError(
+                "the run did not stop early, so no round is named the best; give `patience` and enough "
+                "`rounds`, or leave out best=True for the last model"
+            )
+        return played.best
+
     def _student(self, member: object) -> DistillingLearner | None:
         if member is None:
             return None
@@ -253,6 +284,12 @@ class NetworkSimulation:
             raise InvalidValueError(f"there is no member {member!r}; name one of {', '.join(self.members)}")
         learner = self._learners[str(member)]
         return learner if isinstance(learner, DistillingLearner) else None
+
+
+def _is_true(answer: Any) -> bool:
+    """Return whether a callback said True, as Python, numpy or PyTorch do; nothing else that is truthy."""
+    is_one_bool = getattr(answer, "shape", None) == () and str(getattr(answer, "dtype", "")).endswith("bool")
+    return answer is True or (is_one_bool and bool(answer))
 
 
 def _named(clients: Iterable[Client] | Mapping[Any, Client]) -> dict[str, Client]:
@@ -272,7 +309,7 @@ def _named(clients: Iterable[Client] | Mapping[Any, Client]) -> dict[str, Client
 def _founded(
     clients: Mapping[str, Client],
     public: str | os.PathLike[str] | Array | None,
-    config: Mapping[str, Any] | None,
+    config: MemberConfig,
     timeout: float | None,
 ) -> tuple[NetworkBasis, list[bytes], dict[str, Learner]]:
     """Return the basis that the first client gives, the genesis model's shards, and everybody's learner."""
@@ -309,7 +346,7 @@ def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatO
             rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
             continue
         for verdict in done.result.verdicts:
-            if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT):
+            if verdict.is_left_out and verdict.reason is not Reason.ABSENT:
                 who = f"{names[verdict.index]!r} was refused in"
                 why = f"it {verdict.reason.words}"
                 rounds.setdefault((who, why), []).append(str(done.number))
