@@ -1,4 +1,4 @@
-"""Finds the client that a member names as `file.py:name` or `module:name`.
+"""Finds the client that a member names as `file.py:name`, as `module:name`, or as a Flower app's folder.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
 """
@@ -8,14 +8,21 @@ from __future__ import annotations
 import importlib
 import importlib.util
 import inspect
+import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from types import ModuleType, SimpleNamespace
 from typing import Any
 
 from ledgerfed.errors import FitError
 from ledgerfed.neural.client_calls import members_code
+from ledgerfed.neural.flower.loading import apps_with_mods, is_client_app, load_client_app, load_folder
+
+
+def names_folder(spec: str) -> bool:
+    """Return whether `spec` has the form of a folder's path, and not that of a file or of a name in one."""
+    return bool(spec) and ":" not in os.path.basename(spec) and not spec.endswith(".py")
 
 
 def split_spec(spec: str) -> tuple[str, str]:
@@ -23,17 +30,24 @@ def split_spec(spec: str) -> tuple[str, str]:
     source, _, name = spec.rpartition(":")
     is_module = all(part.isidentifier() for part in source.split("."))
     if not name.isidentifier() or not (source.endswith(".py") or is_module):
-        raise FitError(f"{spec!r} names no client; write file.py:name or module:name, as in client.py:make")
+        raise FitError(
+            f"{spec!r} names no client; write file.py:name or module:name, as in client.py:make, or the "
+            "folder of a Flower app"
+        )
     return source, name
 
 
-def load_client(spec: str, options: Mapping[str, Any]) -> Any:
+def load_client(spec: str, options: Mapping[str, Any], note: Callable[[str], object] = lambda _: None) -> Any:
     """Return the client that `spec` names, or that the function or class which it names makes of `options`.
 
+    A folder and a ClientApp give a `flower.loaded.LoadedApp`. So does the `client_fn` of a ClientApp that
+    has mods, which would be lost otherwise; `note` is told that.
     This runs the member's code, and puts its folder on `sys.path`.
     Raises:
         FitError: something is missing, or the member's code failed.
     """
+    if names_folder(spec):
+        return load_folder(Path(spec).resolve(), options)
     source, name = split_spec(spec)
     with members_code(f"importing {source}"):
         module = _import_file(Path(source).resolve()) if source.endswith(".py") else _import_module(source)
@@ -43,8 +57,9 @@ def load_client(spec: str, options: Mapping[str, Any]) -> Any:
             f"{source} has no {name!r}; name one of its own: {', '.join(own[:12]) or 'it has none'}"
         )
     named = getattr(module, name)
-    if type(named).__name__ == "ClientApp":
-        raise FitError(f"{spec} is a Flower ClientApp; name its client_fn, or a NumPyClient")
+    app = named if is_client_app(named) else _app_around(named, module, spec, note)
+    if app is not None:
+        return load_client_app(app, options)
     if _is_client(named):
         if options:
             raise FitError(
@@ -60,6 +75,26 @@ def load_client(spec: str, options: Mapping[str, Any]) -> Any:
             "get_parameters, fit and evaluate, or wrap a PyTorch module in ledgerfed.TorchClient"
         )
     return client
+
+
+def _app_around(named: object, module: ModuleType, spec: str, note: Callable[[str], object]) -> Any:
+    """Return the module's ClientApp that has mods and calls `named`; None if there is none."""
+    apps = apps_with_mods(module)
+    if not apps:
+        return None
+    from ledgerfed.neural.flower.client_app import client_fn_of, mod_names
+
+    around = [name for name, app in apps.items() if client_fn_of(app) is named]
+    source = spec.rpartition(":")[0]
+    if len(around) > 1:
+        choice = " or ".join(f"{source}:{name}" for name in around)
+        raise FitError(f"{spec} belongs to several ClientApps with mods; name {choice}")
+    if around:
+        note(f"{spec} runs as {source}:{around[0]}, so that the mods of that ClientApp apply")
+        return apps[around[0]]
+    for name, app in apps.items():
+        note(f"{spec} runs without the mods {', '.join(mod_names(app))}; name {source}:{name} to have them")
+    return None
 
 
 def _is_client(value: object) -> bool:

@@ -5,6 +5,7 @@ The vector holds the weights of a shared architecture, or predictions on a publi
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeAlias
 
@@ -43,6 +44,16 @@ class Learner(Protocol):
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
         """Return how well `vector` does on the member's own data; the loss is inf if it is not finite."""
+
+
+def evaluate_certified(learner: Learner, vector: Vector, round_number: int) -> Evaluated:
+    """Return how well the model that a round has certified does; raises as `Learner.evaluate`.
+
+    A learner to which that differs from scoring an update has a method of this name. The loss is NaN if it
+    gives none.
+    """
+    evaluate: Callable[[Vector, int], Evaluated] = getattr(learner, "evaluate_certified", learner.evaluate)
+    return evaluate(vector, round_number)
 
 
 class ShardStore(Protocol):

@@ -17,7 +17,7 @@ from typing import Any, Final, Self
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.neural.client_calls import Array, Config, Metrics
-from ledgerfed.neural.client_loading import split_spec
+from ledgerfed.neural.client_loading import names_folder, split_spec
 from ledgerfed.neural.worker_main import NO_NUMPY, OLD_PYTHON
 from ledgerfed.neural.worker_process import WorkerProcess
 from ledgerfed.neural.worker_wire import Message
@@ -49,7 +49,12 @@ class WorkerClient:
     ) -> None:
         if not timeout > 0:
             raise InvalidValueError(f"a client's time limit is a positive number of seconds, got {timeout}")
-        split_spec(spec)
+        if not names_folder(spec):
+            split_spec(spec)
+        self.is_app = False
+        """Whether the client is a Flower app, which answers only `ask_app`; known once it has started."""
+        self.notes: tuple[str, ...] = ()
+        """What the member should know of how its client was loaded."""
         self.parameter_names: list[str] | None = None
         """The names of what `get_parameters` last returned, if the client has any."""
         self._start = {"call": "start", "spec": spec, "options": dict(options or {}), "limit": MAX_VALUES}
@@ -109,6 +114,12 @@ class WorkerClient:
         """Let the client learn the `targets` of the examples `x`."""
         self._call("distil", [x, targets], config)
 
+    def ask_app(self, what: str, request: dict[str, Any], arrays: Sequence[Array]) -> Message:
+        """Return a Flower app's reply (`flower.loaded`); `what` begins the line of a time-out or a crash."""
+        with self._turn:
+            self._require_worker()
+            return self._exchange(what, {"call": "app", **request}, arrays, self._timeout)
+
     def _call(self, method: str, arrays: Sequence[Array], config: Config) -> Message:
         with self._turn:
             self._require_worker()
@@ -131,10 +142,11 @@ class WorkerClient:
             ) from error
         try:
             limit = max(self._timeout, LEAST_TIME_TO_START)
-            self._exchange(f"loading {self._start['spec']}", self._start, [], limit)
+            head, _ = self._exchange(f"loading {self._start['spec']}", self._start, [], limit)
         except FitError:
             self._discard()  # the member may correct the file before the next round
             raise
+        self.is_app, self.notes = head["is_app"], tuple(head["notes"])
 
     def _interpreter(self) -> Path:
         if self._python is None:

@@ -49,14 +49,20 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
     from ledgerfed.errors import FitError
     from ledgerfed.neural.client_calls import CheckedClient
     from ledgerfed.neural.client_loading import load_client
+    from ledgerfed.neural.flower.loading import is_loaded_app, keep_flower_quiet
     from ledgerfed.neural.worker_wire import send
 
+    keep_flower_quiet()
     while True:
         head, arrays = inbox.get()
         try:
             if head["call"] == "start":
-                client = CheckedClient(load_client(head["spec"], head["options"]), head["limit"])
-                head, arrays = {}, []
+                notes = list[str]()
+                loaded = load_client(head["spec"], head["options"], notes.append)
+                client = CheckedClient(loaded, head["limit"])
+                head, arrays = {"is_app": is_loaded_app(loaded), "notes": notes}, []
+            elif head["call"] == "app":
+                head, arrays = loaded.answer(head, arrays)
             else:
                 head, arrays = _answer(client, head["call"], arrays, head["config"])
         except FitError as error:
