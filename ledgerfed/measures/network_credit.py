@@ -62,6 +62,13 @@ def earned_nothing(verdict: Verdict) -> bool:
     return verdict.admitted and dict(verdict.measures).get("new") == 0
 
 
+def credit_of(verdict: Verdict) -> dict[str, int]:
+    """Return whether an update has `earned` reputation, and its examples as `claimed` and `counted`."""
+    claim = Claim.of(verdict) or Claim(0, 0, 0)
+    earned = verdict.admitted and not earned_nothing(verdict)
+    return {"earned": earned, "claimed": claim.claimed, "counted": claim.counted}
+
+
 def last_claims(manifests: Sequence[Manifest]) -> dict[int, Claim]:
     """Return the claim of each member's newest admitted update, by ascending registry index."""
     found = {v.index: claim for one in manifests for v in one.verdicts if (claim := Claim.of(v)) is not None}

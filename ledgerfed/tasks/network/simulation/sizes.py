@@ -37,7 +37,7 @@ def checked_sizes(sizes: object) -> Sizes:
     return found
 
 
-def agreed(
+def with_agreed_sizes(
     sizes: Sizes, config: FederationConfig, learners: Mapping[str, Learner], genesis: Sequence[bytes]
 ) -> tuple[FederationConfig, list[Learner]]:
     """Return the configuration with the agreed sizes, and the learners to run it with.

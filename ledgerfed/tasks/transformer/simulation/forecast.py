@@ -34,7 +34,7 @@ from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
-from ledgerfed.tasks.network.simulation.sizes import agreed
+from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
 
 ROUNDS: Final = 20
 
@@ -103,7 +103,7 @@ def play_transformer(
     }
     seats = seats_among(len(seen), len(able))
     planned = round_options.configuration(network, seats)
-    config, learners = agreed(round_options.sizes, planned, training, shards)
+    config, learners = with_agreed_sizes(round_options.sizes, planned, training, shards)
     learners += [_Absent()] * (seats - len(able))
     run = NetworkRun(config, learners, shards, round_options.links)
     is_possible = len(able) >= run.config.min_updates

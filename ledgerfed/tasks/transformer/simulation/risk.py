@@ -39,7 +39,7 @@ from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
-from ledgerfed.tasks.network.simulation.sizes import agreed
+from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -194,7 +194,9 @@ def _play(
 ) -> _TrainedNetwork:
     basis, shards = found(next(iter(clients.values())), builtin=network.text())
     learners = {name: ClientLearner(client, basis) for name, client in clients.items()}
-    config, running = agreed(options.sizes, options.configuration(basis, len(clients)), learners, shards)
+    config, running = with_agreed_sizes(
+        options.sizes, options.configuration(basis, len(clients)), learners, shards
+    )
     run = NetworkRun(config, running, shards, options.links, keep_models=True)
     record = play_task(run, Until(rounds=rounds), announcing(tell, rounds))
     aborted = (f"round {number}: {why}" for number, why in record.aborted.items())
