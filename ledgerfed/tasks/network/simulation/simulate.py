@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.measures.network_credit import credit_of
 from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
@@ -42,6 +43,7 @@ from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
+from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
 from ledgerfed.training.task import SatOut
 
 if TYPE_CHECKING:
@@ -65,6 +67,7 @@ def simulate_network(
     beta_2: float | None = None,
     tau: float | None = None,
     proximal_mu: float | None = None,
+    sizes: Mapping[Any, int] | str | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
     public: str | os.PathLike[str] | Array | None = None,
@@ -88,6 +91,8 @@ def simulate_network(
         optimizer: "fedavgm", "fedadam", "fedyogi" or "fedadagrad" acts on the rule's step; by default none.
         server_learning_rate, server_momentum, beta_1, beta_2, tau: its numbers, by default Flower's.
         proximal_mu: the weight of FedProx's term, which `fit` finds in its `config`.
+        sizes: the agreed numbers of examples by member, or "claimed" for what each one's first `fit` returns.
+            Without one, a member's examples count up to twice the usual number.
         public: a data set, as a file or an array. Members then distil, and their architectures may differ.
         config: further keys for the clients' `config`, or a function that returns them for round 1, 2, ...
         timeout: seconds after which a call of a client counts as hanging.
@@ -117,6 +122,7 @@ def simulate_network(
         beta_2=beta_2,
         tau=tau,
         proximal_mu=proximal_mu,
+        sizes=sizes,
         topology=topology,
         degree=degree,
     )
@@ -138,8 +144,10 @@ def simulate_network(
         config(1)  # a function that fails does so before any client trains
     basis, genesis, learners = _founded(named, public, config, timeout)
     directory = None if workspace is None else Path(workspace)
-    agreed = chosen.configuration(basis, len(named))
-    run = NetworkRun(agreed, [*learners.values()], genesis, chosen.links, metrics=MetricsLog(directory))
+    agreed, running = with_agreed_sizes(
+        chosen.sizes, chosen.configuration(basis, len(named)), learners, genesis
+    )
+    run = NetworkRun(agreed, running, genesis, chosen.links, metrics=MetricsLog(directory))
     with (
         recording(run.metrics, [*named], workspace=directory, mlflow=mlflow) as record,
         progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell,
@@ -249,7 +257,11 @@ class NetworkSimulation:
         return history_table(self._metrics, self.members, mean=mean)
 
     def verdicts(self) -> pd.DataFrame:
-        """Return a row for each member and certified round: verdict, weight, reputation and bytes sent."""
+        """Return a row for each member and certified round: verdict, weight, reputation and bytes sent.
+
+        `earned` says whether the update was admitted and new, and so has earned reputation. Of its `claimed`
+        examples, so many have `counted`; both are 0 unless it was admitted.
+        """
         import pandas as pd
 
         return pd.DataFrame(
@@ -260,6 +272,7 @@ class NetworkSimulation:
                 "weight": verdict.weight / ONE,
                 "reputation": one.result.reputations[verdict.index].trainer.value / ONE,
                 "bytes": one.sent.get(verdict.index, 0),
+                **credit_of(verdict),
             }
             for one in self._played.rounds
             if isinstance(one.result, Manifest)
