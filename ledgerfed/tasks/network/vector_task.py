@@ -21,6 +21,7 @@ from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
+from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site
@@ -124,6 +125,11 @@ class VectorTask(Task):
         with self.learners(site, settings.name, settings.require_basis()):
             pass
 
+    def stake(self, site: Site, settings: NetworkDecisions) -> Stake | None:
+        """Return the size that the member names; a client tells its number of examples only by training."""
+        del settings
+        return None if site.client.size is None else Stake(site.client.size)
+
     @contextmanager
     def learner(self, site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
         site = replace(site, source=site.source.resolved(), modalities=resolved_places(site.modalities))
@@ -136,7 +142,7 @@ class VectorTask(Task):
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         del config
-        return NetworkRecord(site.home, seat)
+        return NetworkRecord(site.home, seat, size=site.client.size)
 
     def files(self, home: Path) -> Iterable[Path]:
         return home / CERTIFIED, home / OWN_MODEL, home / METRICS
