@@ -16,6 +16,7 @@ from ledgerfed.audit import steps
 from ledgerfed.audit.claims import CHARTER, EPSILON, RISK_SCORES
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.decisions import Progress
+from ledgerfed.audit.network_members import member_figures
 from ledgerfed.audit.networks import AdmittedUpdate, Design, NetworkFigures, admitted_updates
 from ledgerfed.audit.replay import Replay
 from ledgerfed.audit.report import (
@@ -252,7 +253,9 @@ def _network_figures(case: Case) -> NetworkFigures | None:
         updates += admitted_updates(config, found, case.history.blobs, size_of)
     hashes = (epoch.config_hash for epoch in case.replay.state.epochs)
     configs = tuple(case.configs[digest] for digest in hashes if digest in case.configs)
-    return NetworkFigures(Design(configs), model, tuple(updates))
+    manifests = [found.manifest for _, _, found in case.certified()]
+    members = member_figures(case.replay.state.epochs, case.configs, manifests)
+    return NetworkFigures(Design(configs), model, tuple(updates), tuple(members))
 
 
 def _member_summaries(case: Case) -> tuple[MemberSummary, ...]:
