@@ -48,7 +48,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import CONSORTIUM, STATISTICS, TaskId, implied_task
-from ledgerfed.protocol.totals import FixedPlan, Progress, Stake, require_later_roster, totals_model
+from ledgerfed.protocol.totals import MAX_SIZE, FixedPlan, Progress, Stake, require_later_roster, totals_model
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VECTOR
 from ledgerfed.protocol.versions import (
@@ -318,6 +318,8 @@ class FederationConfig(Document):
                 f"{len(self.committee)}"
             )
         require_range("the length of the roster", len(self.roster), 1, self.capacity)
+        for stake in self.roster:
+            require_range("a size in the roster", stake.size, 0, MAX_SIZE)
         if self.min_updates != len(self.summands):
             raise InvalidValueError(
                 f"every sum has the whole roster of {len(self.summands)} members, so min_updates is that "
