@@ -1103,8 +1103,9 @@ class Network:
 
     def named(self, config, opening, payload):
         """Return the hashes of an update's shards; none if its payload is not one of this federation."""
-        head, size = b"LFV1" + struct.pack("<I", self.width), 8 + 32 * len(self.shards)
-        fits = payload[:8] == head and len(payload) == size <= config["gates"]["max_payload_bytes"]
+        kinds, size = (b"LFV1", b"LFV2") if "rules" in config else (b"LFV1",), 8 + 32 * len(self.shards)
+        heads = [kind + struct.pack("<I", self.width) for kind in kinds]
+        fits = payload[:8] in heads and len(payload) == size <= config["gates"]["max_payload_bytes"]
         return self.held(chunks(payload[8:], 32) if fits and opening["schema"] == self.schema else [])
 
     def advance(self, config, manifest, openings, blobs):
@@ -1163,6 +1164,52 @@ def method_of(config):
     training = config.get("training", {})
     need("optimizer" not in training or "predecessor" not in config, "a successor has no server optimiser")
     return [training.get("optimizer", {}).get("name"), training.get("proximal_mu")]
+
+
+def has_lapsed(verdict):
+    return verdict["reason"] != "admitted" and (
+        verdict["reason"] != "not-drawn" or "lapsed" in verdict["measures"]
+    )
+
+
+def drawn_members(config, at, members, last):
+    """Return who trains in the round `at`; `last` is the manifest of the certified round before it."""
+    fraction = config["training"].get("fraction", ONE)
+    if fraction == ONE:
+        return {*range(members)}
+    reliable = {*range(members)} if last is None else set()
+    for verdict, row in zip(last["verdicts"], last["reputations"], strict=True) if last else ():
+        good = max(0, min(ONE, (20 * trainer_reputation(row) - 5 * ONE) // 3))
+        if good * min(ONE, row[0] // GROWTH) >> 16 and not has_lapsed(verdict):
+            reliable.add(verdict["index"])
+    size = max(config["min_updates"], (fraction * len(reliable) + ONE // 2) // ONE)
+    size <<= min(20, at - 1 - (last["round"] if last else 0))
+    seed = b"LF1D" + H(canonical(config["basis"])) + words(at)
+    order = sorted(range(members), key=lambda index: H(seed + words(index)))
+    before = accumulate((index in reliable for index in order), initial=0)
+    return {index for index, count in zip(order, before, strict=False) if count < size}
+
+
+def check_course(turn, config, manifest, openings, blobs):
+    """Check who was drawn for a network's round, and what its verdicts say for early stopping."""
+    last = None if turn["last"] == EMPTY else document(blobs[turn["last"]])
+    trainers = drawn_members(config, turn["number"], len(manifest["verdicts"]), last)
+    for index, verdict in enumerate(manifest["verdicts"]):
+        reason, who = verdict["reason"], f"member {index} in round {turn['number']}"
+        if reason[:2] not in ("V1", "V2"):
+            same(f"the draw of {who}", reason != "not-drawn", index in trainers)
+        if reason == "admitted":
+            has_stalled = blobs[openings[index]["update_hash"]].startswith(b"LFV2")
+            due = config["training"].get("patience", 0) if has_stalled else None
+            same(f"the bit for early stopping of {who}", verdict["measures"].get("stalled"), due)
+        elif reason == "not-drawn":
+            carried = {}
+            for old in last["verdicts"][index : index + 1] if last else ():
+                stalled = {name: value for name, value in old["measures"].items() if name == "stalled"}
+                carried = {"lapsed": 1} if has_lapsed(old) else stalled
+            same(f"the verdict on {who}", [verdict["weight"], verdict["measures"]], [0, carried])
+            earned = turn["reputations"][index][:2] if index < len(turn["reputations"]) else [0, 0]
+            same(f"the reputation of {who}", manifest["reputations"][index][:2], earned)
 
 
 def network_model(config, contributors, shards):
@@ -2764,6 +2811,7 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
         model, fit = secure_sum(turn, config, evidence, manifest, openings, blobs, home)
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
     elif config["exchange"] == "vector":
+        check_course(turn, config, manifest, openings, blobs)
         model, fit = turn["network"].advance(config, manifest, openings, blobs), None
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
     elif config["exchange"] == "newton":

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 
 
@@ -9,9 +10,10 @@ def has_stalled(losses: Mapping[int, float], certified: Sequence[int], patience:
     """Return whether none of the last `patience` certified models has a lower loss than all before.
 
     `losses` are the member's own by round, and `certified` the numbers of the certified rounds. A member that
-    could not evaluate the newest model does not know, and says no.
+    has no loss for the newest model does not know, and says no.
     """
-    if not patience or not certified or certified[-1] not in losses:
+    known = {number: loss for number, loss in losses.items() if not math.isnan(loss)}
+    if not patience or not certified or certified[-1] not in known:
         return False
-    best = min(losses, key=lambda number: (losses[number], number))
+    best = min(known, key=lambda number: (known[number], number))
     return sum(number > best for number in certified) >= patience
