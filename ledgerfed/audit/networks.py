@@ -246,6 +246,18 @@ def _proximal_term(config: FederationConfig) -> str:
     return "" if mu == "0" else f"proximal_mu {mu}, not audited"
 
 
+def _fraction(config: FederationConfig) -> str:
+    fraction = (config.training or Training()).fraction
+    return "" if fraction == ONE else f"{100 * fraction / ONE:.3g} % are drawn, at least {config.min_updates}"
+
+
+def _end(config: FederationConfig) -> str:
+    training = config.training or Training()
+    by_count = f"after {_counted(training.rounds, 'certified round')}"
+    early = f"when most members report no lower loss for {_counted(training.patience, 'round')}"
+    return ", or ".join([by_count] * bool(training.rounds) + [early] * bool(training.patience))
+
+
 def _counted(number: int, thing: str) -> str:
     return f"{number:,} {thing}{'s' * (number != 1)}"
 
@@ -257,4 +269,6 @@ _SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
     "agreed compression": _compression,
     "stale updates": _lateness,
     "gossip": _gossip,
+    "members that train in a round": _fraction,
+    "end of the training": _end,
 }

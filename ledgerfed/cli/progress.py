@@ -27,7 +27,11 @@ PLAIN: Final = frozenset(
         *("round", "forecast", "note", "no forecast", "no news", "old rows", "left out", "drift"),
         *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed", "terms"),
         *("anchor", "no anchor", "rewritten", "newton step", "converged", "loss", "late", "gossip", "refit"),
+<<<<<<< ours
         *("test", "sizes"),
+=======
+        *("test", "finished"),
+>>>>>>> theirs
     }
 )
 """The steps that a member hears of; programs hear of all."""
@@ -106,7 +110,8 @@ def step_reporter(
     """
     if tell.as_json:
         return partial(tell_step, tell)
-    colours = {"forecast": "green", "converged": "green", "trouble": "red", "chain away": "red"}
+    colours = dict.fromkeys(("forecast", "converged", "finished"), "green")
+    colours |= dict.fromkeys(("trouble", "chain away"), "red")
 
     def show(progress: Progress) -> None:
         if progress.step not in PLAIN:

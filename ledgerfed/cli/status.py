@@ -115,6 +115,7 @@ def _studies(found: Status) -> Iterator[str]:
 
 
 def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False) -> Iterator[str]:
+    from ledgerfed.measures.course_notes import finish_lines
     from ledgerfed.membership.network_sizes import sizes_in_force
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.membership.stakes import sizes_in_words
@@ -154,6 +155,8 @@ def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = Fa
     elif node.runs:
         yield "The node runs, and has not read the chain yet."
     yield from of_fit
+    if node is not None and node.standing is not None and node.standing.finish is not None:
+        yield from finish_lines(node.standing.finish, study=file.config.name if of_one_study else None)
     if node is not None and node.runs and node.standing and node.turnout and node.turnout.sent:
         sent = listed(node.turnout.sent, namer(file.names))
         yield f"Updates in round {node.standing.round} so far: {sent}."

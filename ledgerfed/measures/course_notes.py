@@ -32,6 +32,21 @@ def finish_notes(finish: Finish | None) -> tuple[str, ...]:
     return () if finish is None else (f"the training is finished: {finish.words}",)
 
 
+def finish_lines(finish: Finish, study: str | None = None) -> tuple[str, ...]:
+    """Return why a training is finished, and the commands for its weights and for more rounds."""
+    which = "" if study is None else f" --study {study}"
+    export = f"`ledgerfed models{which} --export FILE"
+    if finish.patience is None:
+        weights, more = f"{export}` writes the last weights", f"--rounds {2 * finish.certified}"
+    else:
+        weights = f"{export} --round {finish.best_round}` writes the best weights"
+        more = f"--patience {2 * finish.patience}"
+    return (
+        f"The training is finished: {finish.words}.",
+        f"{weights}; `ledgerfed config propose{which} {more}` votes for more rounds.",
+    )
+
+
 def course_in_words(config: FederationConfig) -> str:
     """Return how often a member sends an update, and until when."""
     training = config.training or Training()

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.measures.course_notes import draw_notes
 from ledgerfed.membership.founder_file import NO_TABLE, Founder
 from ledgerfed.membership.secure_settings import promises
 from ledgerfed.membership.vector_plan import NetworkPlan
@@ -60,7 +61,12 @@ def measured(
     decisions = replace(
         decisions, plan=NetworkPlan.of(config), score_seconds=max(decisions.score_seconds, needed)
     )
-    choices = (*_about_model(genesis.basis), *more, f"privacy is {'; '.join(promises(config))}")
+    choices = (
+        *_about_model(genesis.basis),
+        *more,
+        *draw_notes(config, decisions.members),
+        f"privacy is {'; '.join(promises(config))}",
+    )
     return Proposal(
         replace(founder, decisions=decisions), table_notes=tuple(dict.fromkeys(notes)), choices=choices
     )
