@@ -27,11 +27,8 @@ PLAIN: Final = frozenset(
         *("round", "forecast", "note", "no forecast", "no news", "old rows", "left out", "drift"),
         *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed", "terms"),
         *("anchor", "no anchor", "rewritten", "newton step", "converged", "loss", "late", "gossip", "refit"),
-<<<<<<< ours
         *("test", "sizes"),
-=======
-        *("test", "finished"),
->>>>>>> theirs
+        "finished",
     }
 )
 """The steps that a member hears of; programs hear of all."""
