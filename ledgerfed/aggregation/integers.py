@@ -57,10 +57,23 @@ def shifted_factor(mantissas: npt.NDArray[Any], shifts: Integers) -> Factor:
 def byte_gram(mantissas: npt.NDArray[Any], shifts: Integers) -> Integers:
     """Return `shifted_factor(mantissas, shifts).gram()` sooner, for int8 mantissas in blocks of b <= 1024.
 
-    Within a block, every part of the product of two rows is one power of two times an integer of at most
-    2^24. A float32 holds that, and is multiplied twice as fast. The blocks are added in float64.
+    Within a block, every part of the product of two rows of mantissas is an integer of at most 2^24. A
+    float32 holds that, and is multiplied twice as fast. The blocks are shifted and added in int64, so the
+    caller only ensures that the norms of two rows multiply to less than 2^63.
     """
     blocks = mantissas.transpose(1, 0, 2).astype(np.float32, order="C")
-    blocks *= (1 << shifts.T).astype(np.float32)[:, :, None]
-    found: Integers = (blocks @ blocks.transpose(0, 2, 1)).sum(axis=0, dtype=np.float64).astype(np.int64)
+    products = (blocks @ blocks.transpose(0, 2, 1)).astype(np.int64)
+    steps = 1 << shifts.T
+    found: Integers = np.einsum("kij,ki,kj->ij", products, steps, steps)
+    return found
+
+
+def block_sum(mantissas: npt.NDArray[Any], weights: Integers) -> Integers:
+    """Return the sum of n rows of short integers [n, k, b], each block times its weight [n, k], as [k * b].
+
+    The absolute values in each sum must add up to below 2^53.
+    """
+    blocks = mantissas.transpose(1, 0, 2).astype(np.float64, order="C")
+    by = weights.T.astype(np.float64, order="C")[:, None, :]
+    found: Integers = (by @ blocks).astype(np.int64).reshape(-1)
     return found

@@ -34,7 +34,12 @@ def width_of(values: Integers, bits: int) -> int:
 def encode_shard(values: Integers) -> bytes:
     """Return the shard with these values, int64 [size]; InvalidValueError: one is out of range."""
     width = width_of(values, MODEL_BITS)
-    return bytes([width]) + values.astype("<i8").view(np.uint8).reshape(-1, 8)[:, :width].tobytes()
+    words = values.astype("<i8", order="C", copy=False).view(np.uint8).reshape(-1, 8)
+    data = np.empty(1 + width * len(words), np.uint8)
+    data[0] = width
+    for place in range(width):  # numpy copies a few long columns much sooner than many short rows
+        data[1 + place :: width] = words[:, place]
+    return data.tobytes()
 
 
 def decode_shard(data: bytes, size: int) -> Integers:
@@ -46,8 +51,10 @@ def decode_shard(data: bytes, size: int) -> Integers:
             f"{width} and {len(data)} bytes"
         )
     # Each word ends with a value, and begins with bytes before it, which the shift drops.
-    words: Integers = np.ndarray((size,), "<i8", bytes(8 - width) + data[1:], strides=(width,))
-    values = words >> 8 * (8 - width)
+    word = 4 if width <= 4 else 8
+    words = np.ndarray((size,), f"<i{word}", bytes(word - width + 1) + data, 2, (width,))
+    values = words.copy()  # aligned words are shifted several at a time
+    values >>= 8 * (word - width)
     if (needed := width_of(values, MODEL_BITS)) != width:
         raise InvalidValueError(f"the values of a model's shard need {needed} bytes each, and it has {width}")
-    return values
+    return values.astype(np.int64, copy=False)

@@ -51,15 +51,17 @@ def tallies(
     `votes` are the updates' weights in the vote; they add up to less than 2^31.
     """
     progress, lead = [Tally()] * len(updates), [Tally()] * len(updates)
+    kind = "i1" if sum(votes) < 1 << 7 else "i2" if sum(votes) < 1 << 15 else "i4"
+    weights = np.array(votes, kind)
     models = model_values(basis, genesis, read), model_values(basis, base, read)
     for first, now, *shards in zip(*models, *(update_blocks(basis, u, read) for u in updates), strict=True):
-        moved = _signs(now - first)
+        moved = _signs(now, first)
         signs = [_signs(shard.mantissas.reshape(-1)[: len(moved)]) for shard in shards]
-        total = np.zeros(len(moved), np.int32)
-        for own, vote in zip(signs, votes, strict=True):
-            total += own * np.int32(vote)
-        for place, (own, vote) in enumerate(zip(signs, votes, strict=True)):
-            led = _signs(moved + _signs(total - own * np.int32(vote)))
+        total = np.zeros(len(moved), kind)
+        for own, vote in zip(signs, weights, strict=True):
+            total += own * vote
+        for place, (own, vote) in enumerate(zip(signs, weights, strict=True)):
+            led = _signs(moved + _signs(total, own * vote))
             progress[place], lead[place] = (
                 _added(progress[place], own * moved),
                 _added(lead[place], own * led),
@@ -67,8 +69,8 @@ def tallies(
     return progress, lead
 
 
-def _signs(values: npt.NDArray[Any]) -> Mantissas:
-    signs: Mantissas = (values > 0).view("i1") - (values < 0).view("i1")
+def _signs(values: npt.NDArray[Any], less: npt.NDArray[Any] | int = 0) -> Mantissas:
+    signs: Mantissas = (values > less).view("i1") - (values < less).view("i1")
     return signs
 
 

@@ -1,7 +1,7 @@
 """The same shard of all updates, and exact sums, products and order statistics over it.
 
 Rules:
-- mantissas stay short in memory, and only a WINDOW of blocks is widened at a time;
+- mantissas stay short in memory, and only a window of blocks is widened at a time;
 - an update with a value beyond 2^LIMB_BITS is split into a low and a high limb, and the others are their own
   low limb. So every product is exact (`aggregation.integers`), and huge values cost time but no precision;
 - neither the order of the updates nor the window changes a bit of a result.
@@ -18,13 +18,15 @@ import numpy as np
 
 from ledgerfed.aggregation.cholesky import Exact
 from ledgerfed.aggregation.differences import DIFFERENCE_BITS, Blocks, Mantissas
-from ledgerfed.aggregation.integers import Factor, Integers, byte_gram, shifted_factor
+from ledgerfed.aggregation.integers import Factor, Integers, block_sum, byte_gram, shifted_factor
 from ledgerfed.aggregation.rules.distances import round_shift
 
 LIMB_BITS: Final = DIFFERENCE_BITS // 2
 LIMB_MASK: Final = (1 << LIMB_BITS) - 1
 WINDOW: Final = 16
 """Blocks; their 2^12 products of two limbs add up to at most 2^52."""
+CACHED_BLOCKS: Final = 256
+"""Blocks of all updates together in a wider window, where no sum of products limits it."""
 FACTOR_BITS: Final = 24
 FACTOR_ONE: Final = 1 << FACTOR_BITS
 
@@ -42,7 +44,7 @@ class Stack:
         n, large = len(self.shifts), self.large
         limbs = np.zeros((n + len(large),) * 2, np.int64)  # a shard has at most 2^20 values
         in_bytes = self.mantissas.itemsize == 1 and not len(large)
-        for w in self._windows():
+        for w in self._wide_windows() if in_bytes else self._windows():
             limbs += byte_gram(self.mantissas[:, w], self.shifts[:, w]) if in_bytes else self._limbs(w).gram()
         parts = limbs.astype(object)
         parts[large] += parts[n:] << LIMB_BITS
@@ -52,6 +54,10 @@ class Stack:
     def weighted_sum(self, factors: Integers) -> Integers:
         """Return the sum of the updates times their Q24 factors, which add up to at most 2^32."""
         n, large = len(self.shifts), self.large
+        if not len(large):
+            by = factors[:, None] << self.shifts
+            sums = (block_sum(self.mantissas[:, w], by[:, w]) for w in self._wide_windows())
+            return np.concatenate([_in_steps(total) for total in sums])
         weights = np.zeros((2, n + len(large)), np.int64)
         weights[0, :n], weights[1, n:] = factors, factors[large]
         return np.concatenate([_joined(*self._limbs(w).weighted(weights)) for w in self._windows()])
@@ -74,8 +80,11 @@ class Stack:
             )
         return np.concatenate(means)
 
-    def _windows(self) -> Iterator[slice]:
-        return (slice(start, start + WINDOW) for start in range(0, self.shifts.shape[1], WINDOW))
+    def _windows(self, blocks: int = WINDOW) -> Iterator[slice]:
+        return (slice(start, start + blocks) for start in range(0, self.shifts.shape[1], blocks))
+
+    def _wide_windows(self) -> Iterator[slice]:
+        return self._windows(max(WINDOW, CACHED_BLOCKS // len(self.shifts)))
 
     def _limbs(self, window: slice) -> Factor:
         """Return the low limbs of all updates, and then the high limbs of the large ones."""
@@ -99,6 +108,14 @@ def stack(shards: Iterator[Blocks], n: int) -> Stack:
         mantissas[row], shifts[row] = blocks.mantissas, blocks.shifts
         large.append(blocks.exceeds(LIMB_BITS))
     return Stack(mantissas, shifts, np.flatnonzero(large))
+
+
+def _in_steps(total: Integers) -> Integers:
+    """Divide values below 2^53 by 2^FACTOR_BITS in place, and round half to even."""
+    total += total >> FACTOR_BITS & 1
+    total += FACTOR_ONE // 2 - 1
+    total >>= FACTOR_BITS
+    return total
 
 
 def _joined(low: Integers, high: Integers) -> Integers:

@@ -5,9 +5,10 @@ Keccak-256 is the pre-standard padding of Ethereum (Yellow Paper, appendix B), n
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Sequence
-from typing import Annotated
+from typing import Annotated, Final
 
 from eth_hash.auto import keccak as _keccak
 
@@ -27,11 +28,26 @@ MAX_NUMBER = (1 << 53) - 1
 _NOT_HEX = re.compile("[^0-9a-f]")
 EMPTY = bytes(32)
 """The hash at an empty position; no preimage of it is known."""
+_LONG_BYTES: Final = 1 << 15
+_MOST_KNOWN: Final = 1 << 13
+_KNOWN: Final[dict[bytes, bytes]] = {}
+"""The keccak-256 of long data, by their SHA-256."""
 
 
 def keccak(data: bytes) -> bytes:
-    """Return the 32-byte keccak-256 digest of `data`."""
-    return bytes(_keccak(data))
+    """Return the 32-byte keccak-256 digest of `data`.
+
+    Transport, store, decision and audit each check a shard's hash. So long data are recognised by their
+    SHA-256, which processors compute several times as fast, and hashed once.
+    """
+    if len(data) < _LONG_BYTES or not isinstance(data, bytes):  # only bytes cannot change in between
+        return bytes(_keccak(data))
+    mark = hashlib.sha256(data).digest()
+    if (digest := _KNOWN.get(mark)) is None:
+        if len(_KNOWN) >= _MOST_KNOWN:
+            _KNOWN.clear()
+        digest = _KNOWN[mark] = bytes(_keccak(data))
+    return digest
 
 
 def word(value: int) -> bytes:
