@@ -7,20 +7,36 @@ of `read` through. That the bytes have their hash is for `read` to ensure.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
 
 from ledgerfed.aggregation.differences import Blocks, decode_blocks
 from ledgerfed.aggregation.integers import Integers
-from ledgerfed.aggregation.shards import decode_shard
+from ledgerfed.aggregation.shards import MAX_WIDTH, decode_words
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
+HEAD_BYTES: Final = 5
+
+
+def may_be_shard(head: bytes) -> bool:
+    """Return whether a blob's first HEAD_BYTES state a width, as shards do and no text does."""
+    return bool(head) and (1 <= head[0] <= MAX_WIDTH or head[4:5] in (b"\x01", b"\x02"))
+
 
 def model_values(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[Integers]:
     """Yield the values of each shard of a model's weights."""
+    return (words.astype(np.int64, copy=False) for words in model_words(basis, model, read))
+
+
+def model_words(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[npt.NDArray[Any]]:
+    """Yield what `model_values` does, as int32 where that holds a shard: only to compare or convert."""
     for span, digest in _spans(basis, model.width, model.shards[: len(basis.initial)], "model"):
-        yield decode_shard(read(digest), len(span))
+        yield decode_words(read(digest), len(span))
 
 
 def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> Iterator[Blocks]:

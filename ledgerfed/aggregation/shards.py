@@ -7,9 +7,10 @@ A shard is one byte, the width w, and then each value in w little-endian bytes, 
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
+import numpy.typing as npt
 
 from ledgerfed.aggregation.integers import Integers
 from ledgerfed.errors import InvalidValueError
@@ -23,7 +24,7 @@ def max_shard_bytes(size: int) -> int:
     return 5 + MAX_WIDTH * size
 
 
-def width_of(values: Integers, bits: int) -> int:
+def width_of(values: npt.NDArray[Any], bits: int) -> int:
     """Return the fewest bytes that hold each value; InvalidValueError: one is beyond +-2^bits."""
     low, high = int(values.min(initial=0)), int(values.max(initial=0))
     if max(-low, high) > 1 << bits:
@@ -44,6 +45,11 @@ def encode_shard(values: Integers) -> bytes:
 
 def decode_shard(data: bytes, size: int) -> Integers:
     """Return the values of a shard, int64 [size]; InvalidValueError: `encode_shard` does not write it."""
+    return decode_words(data, size).astype(np.int64, copy=False)
+
+
+def decode_words(data: bytes, size: int) -> npt.NDArray[Any]:
+    """Return what `decode_shard` does, as int32 if that holds the values."""
     width = data[0] if data else 0
     if not 1 <= width <= MAX_WIDTH or len(data) != 1 + width * size:
         raise InvalidValueError(
@@ -53,8 +59,8 @@ def decode_shard(data: bytes, size: int) -> Integers:
     # Each word ends with a value, and begins with bytes before it, which the shift drops.
     word = 4 if width <= 4 else 8
     words = np.ndarray((size,), f"<i{word}", bytes(word - width + 1) + data, 2, (width,))
-    values = words.copy()  # aligned words are shifted several at a time
+    values: npt.NDArray[Any] = words.copy()  # aligned words are shifted several at a time
     values >>= 8 * (word - width)
     if (needed := width_of(values, MODEL_BITS)) != width:
         raise InvalidValueError(f"the values of a model's shard need {needed} bytes each, and it has {width}")
-    return values.astype(np.int64, copy=False)
+    return values

@@ -18,7 +18,7 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.aggregation.differences import Mantissas
-from ledgerfed.aggregation.sharded import model_values, update_blocks
+from ledgerfed.aggregation.sharded import model_words, update_blocks
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.score import ONE
@@ -53,7 +53,7 @@ def tallies(
     progress, lead = [Tally()] * len(updates), [Tally()] * len(updates)
     kind = "i1" if sum(votes) < 1 << 7 else "i2" if sum(votes) < 1 << 15 else "i4"
     weights = np.array(votes, kind)
-    models = model_values(basis, genesis, read), model_values(basis, base, read)
+    models = model_words(basis, genesis, read), model_words(basis, base, read)
     for first, now, *shards in zip(*models, *(update_blocks(basis, u, read) for u in updates), strict=True):
         moved = _signs(now, first)
         signs = [_signs(shard.mantissas.reshape(-1)[: len(moved)]) for shard in shards]

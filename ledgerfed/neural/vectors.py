@@ -10,7 +10,7 @@ import numpy.typing as npt
 
 from ledgerfed.aggregation.differences import BLOCK, DIFFERENCE_BITS, encode_difference, in_blocks
 from ledgerfed.aggregation.integers import Integers
-from ledgerfed.aggregation.sharded import model_values, update_blocks
+from ledgerfed.aggregation.sharded import model_words, update_blocks
 from ledgerfed.aggregation.shards import MODEL_BITS, encode_shard
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.neural.learner import Vector
@@ -41,7 +41,7 @@ def model_shards(vector: npt.NDArray[np.floating[Any]], shard_size: int, scale: 
 def read_model(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Vector:
     """Return the values of a model; InvalidValueError: it does not fit the basis."""
     vector = np.empty(basis.size, np.float32)
-    for span, values in zip(basis.spans, model_values(basis, model, read), strict=True):
+    for span, values in zip(basis.spans, model_words(basis, model, read), strict=True):
         vector[span.start : span.stop] = values
     vector *= np.float32(2.0**-basis.scale)
     return vector

@@ -102,6 +102,7 @@ class Fetcher:
             return True
         if opening not in self._named:
             self._named[opening] = needed_shards(config, opening, self.fetch(digest))
+            self.shards.loose.note(self._named[opening], self._chain.view.round)
         return self.shards.has_all(self._named[opening], f"the update of node {opening.index}", opening.index)
 
     def round_input(self, evidence: RoundEvidence, held: Iterable[bytes]) -> RoundInput:

@@ -1,85 +1,132 @@
 """Which shards of certified rounds a node fetches and keeps.
 
 Rules:
-- it keeps what an audit needs: the genesis model's shards, and those of every update that was held;
+- it keeps what an audit needs: the genesis model's shards, and those of every update that was held, unless
+  the member has moved them into a bundle;
 - all other models can be computed from these. It fetches only the newest, and deletes the shards of a model
   once `stale_rounds` + 2 newer ones are certified: no update can be trained from it any more, even if the
-  newest certificate falls;
-- blobs are named by content, so a member can name a model's shard as a part of its update. That shard stays.
+  newest certificate falls (`node.stray_shards`);
+- the updates of a round that is as old are not waited for if no peer has them, since all may have moved them.
+  The node goes on, says so, and asks again after ever longer pauses, and after a restart.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import deque
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.aggregation.shards import MAX_WIDTH
-from ledgerfed.consensus import needed_shards, scheme_of
-from ledgerfed.consensus.history import held_openings
+from ledgerfed.consensus import scheme_of
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.fetching import Fetcher
-from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.node.stray_shards import ROUNDS_AT_ONCE, StrayShards, held_updates, kept_rounds
+from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.replay.rounds import CertifiedRound
 
 if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
 
-_PINNED: Final = b"this blob belongs to a certified update: "
+FIRST_PAUSE, LONGEST_PAUSE = 8, 4096
+"""Blocks between two searches for the updates that no peer had."""
+_LACKING: Final = (
+    "no peer has the updates of some old rounds, such as {}; training goes on, and an audit needs a member's "
+    "bundle of them: `ledgerfed audit export --earlier BUNDLE`"
+)
 
 
 class KeptShards:
-    """Does nothing for a scheme without shards. NotFoundError: a document of the round has not arrived."""
+    """Does nothing for a scheme without shards. NotFoundError: a document of the round has not arrived.
 
-    def __init__(self, chain: ChainView, fetcher: Fetcher, blobs: BlobStore) -> None:
+    `moved` returns the manifest's hash of the last round that the member has moved; `tell` gets a line.
+    """
+
+    def __init__(
+        self,
+        chain: ChainView,
+        fetcher: Fetcher,
+        blobs: BlobStore,
+        moved: Callable[[], bytes] = lambda: EMPTY,
+        tell: Callable[[str], None] = lambda _: None,
+    ) -> None:
         self._chain = chain
         self._fetcher = fetcher
-        self._blobs = blobs
+        self._moved = moved
+        self._tell = tell
+        self._stray = StrayShards(chain, fetcher, blobs)
+        self._tidied_in = b""
+        self._failed: set[tuple[bytes, ...]] = set()
+        self._has_told = False
+        self._search: deque[CertifiedRound] | None = None
+        self._lacking: list[CertifiedRound] = []
+        self._search_in = 0
+        self._pause = FIRST_PAUSE
 
     def has_round(self, done: CertifiedRound) -> bool:
-        """Return whether the shards to keep of a certified round are here; pull those that are not."""
-        archive, shards = self._fetcher.archive, self._fetcher.shards
+        """Return whether a certified round needs no more waiting; pull its shards that are not here."""
+        archive, shards, view = self._fetcher.archive, self._fetcher.shards, self._chain.view
         config = archive.config(done.config_hash)
         if not scheme_of(config).has_shards:
             return True
         here = [shards.has_all(config.genesis_model().shards, "the first model")]
-        if done.manifest == self._chain.view.certified[-1].manifest:
-            here.append(shards.has_all(archive.model(done.model).shards, f"the model of round {done.round}"))
-        for opening, digests in self._updates(done):
-            what = f"the update of node {opening.index} in round {done.round}"
-            here.append(shards.has_all(digests, what, opening.index))
-        return all(here)
+        if done.manifest == view.certified[-1].manifest:
+            model = archive.model(done.model)
+            shards.loose.note(model.shards, done.round)
+            here.append(shards.has_all(model.shards, f"the model of round {done.round}"))
+        return self._has_updates(done) and all(here)
 
     def tidy(self, done: CertifiedRound) -> None:
         """Delete the model that `done` makes too old; call it for each round in order, once it is here."""
         archive, certified = self._fetcher.archive, self._chain.view.certified
         config = archive.config(done.config_hash)
-        layout = config.network  # a scheme with shards has one
-        if layout is None:
+        if not scheme_of(config).has_shards:
             return
-        for opening, digests in self._updates(done):
-            self._pin(layout, (opening.update_hash, *digests))
-        old = certified.index(done) - config.gates.stale_rounds - 2
-        if old < 0:
+        if (old := certified.index(done) - kept_rounds(config)) >= 0:
+            self._fetcher.shards.loose.note(archive.model(certified[old].model).shards, 0)
+        if done.manifest == certified[-1].manifest:
+            self._stray.delete()
+
+    def look_back(self) -> None:
+        """Delete stray shards, and pull those that earlier rounds lack; call it while no round is missing."""
+        if not scheme_of(self._chain.config).has_shards:
             return
-        unused = {digest for digest in archive.model(certified[old].model).shards if self._blobs.has(digest)}
-        unused -= {*config.genesis_model().shards, *self._fetcher.shards.wanted()}
-        for later in certified[old + 1 :]:
-            if unused:
-                unused -= {*archive.model(later.model).shards}
-        for digest in unused:
-            if not self._blobs.has(keccak(_PINNED + digest)):
-                self._blobs.delete(digest)
+        opened_at = self._chain.view.opened_at
+        if self._tidied_in != opened_at and self._stray.delete():
+            self._tidied_in = opened_at
+        if self._search is None:
+            self._search, self._lacking = deque(self._chain.view.certified), []
+        elif self._lacking and not self._search and self._chain.head >= self._search_in:
+            self._search, self._lacking = deque(self._lacking), []
+            self._pause = min(2 * self._pause, LONGEST_PAUSE)
+        for _ in range(ROUNDS_AT_ONCE):
+            if not self._search:
+                return
+            if self._search[0] in self._chain.view.certified and not self._has_updates(self._search[0]):
+                return
+            self._search.popleft()
 
-    def _updates(self, done: CertifiedRound) -> Iterator[tuple[Opening, tuple[bytes, ...]]]:
-        config = self._fetcher.archive.config(done.config_hash)
-        for opening in held_openings(config, self._fetcher.archive.evidence(done.manifest)):
-            yield opening, needed_shards(config, opening, self._fetcher.fetch(opening.update_hash))
+    def _has_updates(self, done: CertifiedRound) -> bool:
+        """Return whether a round's updates are here, or moved, or old and at no peer."""
+        shards, certified, moved = self._fetcher.shards, self._chain.view.certified, self._moved()
+        if any(one.manifest == moved and done.round <= one.round for one in certified):
+            return True
+        is_old = done not in certified[-kept_rounds(self._chain.config) :]
+        missing = set()
+        for opening, digests in held_updates(self._fetcher, done):
+            what = f"the update of node {opening.index} in round {done.round}"
+            if (is_old and digests in self._failed) or not shards.has_all(digests, what, opening.index):
+                missing.add(digests)
+        if is_old:
+            self._failed |= {digests for digests in missing if not shards.is_pulling(digests)}
+        if not missing <= self._failed:
+            return False
+        if missing:
+            self._failed -= missing
+            self._give_up(done)
+        return True
 
-    def _pin(self, layout: NetworkBasis, digests: Iterable[bytes]) -> None:
-        """Mark those of an update's blobs that are as long as a model's shard can be."""
-        lengths = {1 + width * len(span) for span in layout.spans for width in range(1, MAX_WIDTH + 1)}
-        for digest in digests:
-            if self._blobs.size(digest) in lengths:
-                self._blobs.put(_PINNED + digest)
+    def _give_up(self, done: CertifiedRound) -> None:
+        self._lacking.append(done)
+        self._search_in = self._chain.head + self._pause
+        if not self._has_told:
+            self._has_told = True
+            self._tell(_LACKING.format(done.round))

@@ -16,6 +16,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from functools import cached_property, partial
 from typing import Final
 
 from ledgerfed.consensus.history import held_openings
@@ -33,7 +34,7 @@ from ledgerfed.node.looks import Looks
 from ledgerfed.node.stand_in import StandIn
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
-from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.replay.rounds import CertifiedRound
 
@@ -55,7 +56,7 @@ class NodeService:
     without it, every `poll_seconds`. After each read, `on_members` is called with the members' addresses,
     then `on_look`. `on_failure` gets each error that is waited out; the `fatal` ones are raised instead.
     `on_certified` is called with each certified round once its documents are here, oldest first; again after
-    a restart only if the node died during the call.
+    a restart only if the node died during the call. `moved` is as in `KeptShards`.
     """
 
     agent: NodeAgent
@@ -72,6 +73,14 @@ class NodeService:
     _moved: tuple[int, float] = (-1, 0.0)
     _asked_at: int = -1
     _failures: int = 0
+    moved: Callable[[], bytes] = lambda: EMPTY
+    _looked_back_in: int = -1
+
+    @cached_property
+    def _shards(self) -> KeptShards:
+        node = self.agent.node
+        tell = partial(node.reporter.report, "note")
+        return KeptShards(node.chain, node.fetcher, node.ports.blobs, self.moved, tell)
 
     def run(self, last_round: int | None = None) -> None:
         """Run until `stop` is set, or `last_round` is over and its documents are here.
@@ -166,7 +175,7 @@ class NodeService:
         node, block = self.agent.node, self.agent.view.block
         if self._asked_at == block or not self.agent.witnesses.confirm_epoch():
             return
-        shards = KeptShards(node.chain, node.fetcher, node.ports.blobs)
+        shards = self._shards
         for done in self._missing():
             try:
                 manifest = node.archive.manifest(done.manifest)
@@ -183,6 +192,12 @@ class NodeService:
             self._tell(manifest)
             self.on_certified(manifest)
             node.ports.blobs.put(_marks(self.agent)[-1] + done.manifest)
+        if self._looked_back_in != block:
+            self._looked_back_in = block
+            try:
+                shards.look_back()
+            except NotFoundError:
+                self._asked_at = block
 
     def _tell(self, manifest: Manifest) -> None:
         admitted = sum(verdict.admitted for verdict in manifest.verdicts)

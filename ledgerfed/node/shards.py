@@ -8,7 +8,8 @@ Rules:
 - an update's author is asked first. Once a source fails, lies, or is much slower than another peer, all peers
   are asked who has the shard, and the fastest of those is the next source;
 - a pull that finds no source for a shard ends, and begins again in the next block;
-- a shard beyond the limit counts as missing even if it is stored here, so that all nodes decide alike.
+- a shard beyond the limit counts as missing even if it is stored here, so that all nodes decide alike;
+- a round reads a shard many times, so the first IN_MEMORY bytes that it reads stay in memory until it ends.
 """
 
 from __future__ import annotations
@@ -38,6 +39,7 @@ QUICK: Final = 0.25
 SLOWER: Final = 4
 TOLD_EVERY: Final = 5.0
 """Seconds between two lines about a pull."""
+IN_MEMORY: Final = 1 << 25
 
 
 @dataclass(slots=True, eq=False)
@@ -54,13 +56,20 @@ class _Pull:
 
 
 class Shards:
-    """The shards that a node has or can get. Only `get` may be called from other threads than the agent's."""
+    """The shards that a node has or can get. Only `get` may be called from other threads than the agent's.
+
+    Whoever stores shards for a round that is not certified yet lists them as `loose`.
+    """
 
     def __init__(self, chain: ChainView, transport: InProcessTransport, blobs: BlobStore, work: Work) -> None:
         self._chain = chain
         self._transport = transport
         self._blobs = blobs
         self._work = work
+        self.loose = blobs.loose()
+        self._read: dict[bytes, bytes] = {}
+        self._room = IN_MEMORY
+        self._reading = threading.Lock()
         self._pulls: dict[tuple[bytes, ...], _Pull] = {}
         self._took: dict[int, float] = {}
         self._waits: dict[int, float] = {}
@@ -85,8 +94,21 @@ class Shards:
             job.result()
         return pull.here == len(digests)
 
+    def is_pulling(self, digests: tuple[bytes, ...]) -> bool:
+        """Return whether the pull of these shards was under way at the last `has_all`."""
+        return digests in self._pulls and self._pulls[digests].job is not None
+
     def get(self, digest: bytes) -> bytes:
         """Return a shard; wait for a peer's if it is missing or damaged. NotFoundError: nobody has it."""
+        if (data := self._read.get(digest)) is None:
+            data = self._stored_or_fetched(digest)
+            with self._reading:
+                if len(data) <= self._room and digest not in self._read:
+                    self._read[digest] = data
+                    self._room -= len(data)
+        return data
+
+    def _stored_or_fetched(self, digest: bytes) -> bytes:
         with suppress(NotFoundError, StoreError):
             if self._is_here(digest):
                 return self._blobs.get(digest)
@@ -97,6 +119,8 @@ class Shards:
 
     def begin_round(self) -> None:
         """End the pulls that nobody has asked for in a whole round, and forget those that are over."""
+        with self._reading:
+            self._read, self._room = {}, IN_MEMORY
         for digests, pull in tuple(self._pulls.items()):
             if pull.job is None or not pull.is_wanted:
                 pull.is_dropped = True

@@ -264,6 +264,7 @@ class Validator:
 
     def _certify(self, proposal: RoundEvidence, outcome: Outcome) -> None:
         document = proposal.to_bytes()
+        self._fetcher.shards.loose.note(outcome.model.shards, outcome.round)
         for data in (document, outcome.manifest().to_bytes(), encode_model(outcome.model), *outcome.shards):
             self._blobs.put(data)
         if self._signing.remembered(CERTIFICATE, self._chain.view.transcript, lambda: document) == document:

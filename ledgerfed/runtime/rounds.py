@@ -20,7 +20,7 @@ from ledgerfed.network.node_transport import NodeTransport
 from ledgerfed.node import NodeAgent, NodeService, Ports
 from ledgerfed.node.looks import Looks, hurried_pause
 from ledgerfed.node.privacy import mode_of
-from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.hashing import EMPTY, to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.members.roster import Roster
@@ -32,6 +32,7 @@ from ledgerfed.runtime.storage.member_record import signed_statement
 from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.store import Outbox, Store
 from ledgerfed.store.kept_history import KeptHistory
+from ledgerfed.store.moved_rounds import read_moved
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -160,10 +161,20 @@ class Rounds:
             on_failure=self.on_failure,
             looks=Looks(agent, poll, agent.task.has_changed, may_rest=self.is_study),
             fatal=(NoMemberError,) if self.is_study else (),
+            moved=partial(_last_moved, running),
         )
         if recorder is not None:
             service.on_certified = recorder.after_round
         return service
+
+
+def _last_moved(running: Running) -> bytes:
+    """Return the manifest's hash of the last moved round; with a damaged record, the node pulls all again."""
+    try:
+        return read_moved(running.home).manifest
+    except LedgerFedError as error:
+        running.control.tell.once("warning", str(error))
+        return EMPTY
 
 
 def require_same_federation(home: Path, store: Store, file: FederationFile) -> None:

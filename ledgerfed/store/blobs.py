@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import zlib
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import disk_full, replace_file, sync_directory, write_whole
 from ledgerfed.protocol.hashing import keccak, require_hash
+from ledgerfed.store.loose_blobs import LooseBlobs
 
 MAX_BLOB_BYTES = 1 << 26
 DRAFTS = "drafts"
@@ -75,9 +77,10 @@ class BlobStore:
             NotFoundError: the blob is not in the store.
             StoreError: the file's content does not match its name.
         """
-        path = self._path(digest)
+        path = self._name(digest)
         try:
-            data = path.read_bytes()
+            with open(path, "rb", buffering=0) as file:
+                data = file.readall()
         except FileNotFoundError as error:
             raise NotFoundError(
                 f"the blob {digest.hex()} is not in this store; ask another node for it"
@@ -95,14 +98,28 @@ class BlobStore:
 
     def has(self, digest: bytes) -> bool:
         """Return whether a file with this name exists; its bytes are checked by `get`."""
-        return self._path(digest).is_file()
+        return os.path.isfile(self._name(digest))
 
     def size(self, digest: bytes) -> int | None:
         """Return the length of the file with this name, None if there is none."""
         try:
-            return self._path(digest).stat().st_size
+            return os.stat(self._name(digest)).st_size
         except OSError:
             return None
+
+    def head(self, digest: bytes, length: int) -> bytes:
+        """Return a file's first bytes unchecked, none if it is not here; StoreError: the disk refuses."""
+        try:
+            with open(self._name(digest), "rb", buffering=0) as file:
+                return file.read(length)
+        except FileNotFoundError:
+            return b""
+        except OSError as error:
+            raise StoreError(f"the blob {self._name(digest)} cannot be read: {error.strerror}") from error
+
+    def loose(self) -> LooseBlobs:
+        """Return the list of the blobs here that may be needed only for a while."""
+        return LooseBlobs(self._directory)
 
     def delete(self, digest: bytes) -> None:
         """Delete a blob if it is here; StoreError: the disk refuses."""
@@ -136,8 +153,12 @@ class BlobStore:
             raise StoreError(f"{self._directory} cannot be emptied: {error.strerror}") from error
 
     def _path(self, digest: bytes) -> Path:
+        return Path(self._name(digest))
+
+    def _name(self, digest: bytes) -> str:
+        """Return a blob's path as text: making a `Path` takes longer than reading a short file."""
         name = require_hash("the digest of a blob", digest).hex()
-        return self._directory / name[:2] / name[2:4] / name
+        return os.sep.join((str(self._directory), name[:2], name[2:4], name))
 
     @staticmethod
     def _holds(path: Path, data: bytes) -> bool:

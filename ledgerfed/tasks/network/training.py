@@ -102,7 +102,9 @@ class Training:
 
     def release(self, opening: Opening, payload: bytes) -> None:
         """Move an update's shards to the blobs that peers can pull; after a restart too."""
-        for digest in decode_vector(payload, opening).shards:
+        digests = decode_vector(payload, opening).shards
+        self._node.fetcher.shards.loose.note(digests, opening.round)
+        for digest in digests:
             self._node.ports.blobs.take(self._drafts, digest)
         if self._job is not None and self._job.done():
             self._start = self._job = None
