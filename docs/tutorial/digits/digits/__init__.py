@@ -1,0 +1,1 @@
+"""A Flower app on the Message API. It knows nothing of ledgerfed."""

@@ -1,0 +1,57 @@
+"""An audit holds a network's first sizes against its charter, and reports sizes and who has changed them."""
+
+from dataclasses import replace
+from xml.etree import ElementTree
+
+import pytest
+from support.chartered import PROPOSAL, StudyWalk, answer, signed_proposal
+from support.network_walk import NAMES, NetworkWalk, genesis_of
+
+from ledgerfed.audit.page import report_page
+from ledgerfed.membership.stakes import with_sizes
+from ledgerfed.protocol.charter import Charter
+from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.totals import Stake
+from ledgerfed.tasks.network.defaults import network_config
+
+
+@pytest.mark.threat("W6")
+@pytest.mark.parametrize(
+    ("stated", "first", "passes"),
+    [
+        ((900, 100, None, 120), (0, 100, 0, 120), True),
+        ((900, None, None, None), (), True),
+        ((900, 100, None, 120), (900, 100, 0, 120), False),
+        ((100, 100, 100, 100), (100, 1, 100, 100), False),
+        ((100, 100, 100, 100), (), False),
+    ],
+)
+def test_a_studys_first_sizes_follow_from_its_approvals(verify, stated, first, passes):
+    proposal, (basis, shards) = replace(PROPOSAL, task="network"), genesis_of()
+    stakes = enumerate(size and Stake(size) for size in stated)
+    approvals = tuple(answer(index, proposal=proposal, stake=stake) for index, stake in stakes)
+    config = with_sizes(network_config(proposal.name, basis, 4), first)
+    history = StudyWalk(Charter(signed_proposal(proposal), approvals), config).history()
+    report = verify(replace(history, shards=dict(zip(basis.initial, shards, strict=True))))
+    assert report.passed if passes else "the first agreed sizes" in report.failure.found
+
+
+@pytest.mark.threat("W6")
+def test_the_report_has_the_sizes_and_names_one_that_the_owner_changed_alone(verify):
+    walk = NetworkWalk(training=Training(sizes=(50, 61, 62, 0, 64)))
+    walk.run_round()
+    walk.propose(walk.change(training=Training(sizes=(50, 7000, 62, 0, 64))))
+    walk.open_epoch()
+    report = verify(walk.history())
+    assert report.passed, report.verdict
+    lines = [*report.lines()]
+    assert "agreed sizes: member 0 50; member 1 7,000; member 2 62; member 3 none; member 4 64" in lines
+    imposed = [line for line in lines if "without a vote" in line]
+    assert imposed == ["epoch 1: the owner changed the size of member 1 without a vote"]
+    first = report.document()["network"]["members"][0]
+    assert (first["size"], first["claimed"], first["counted"]) == (50, 60, 50)
+    assert any("50 of 60 examples counted" in line and "config propose --size" in line for line in lines)
+    page = report_page(report, NAMES)
+    section = page[page.index("<section><h2>Sizes and") :].partition("</section>")
+    rows = [[cell.text for cell in row] for row in ElementTree.fromstring("".join(section[:2])).iter("tr")]
+    assert rows[2][:2] == ["<b>South</b>", "7,000; changed by the owner without a vote in epoch 1"]
