@@ -38,7 +38,7 @@ def aggregate(api: MessageApi, strategy: Any, step: int, replies: Sequence[Reply
 
     def certified(self: Any, server_round: int, *others: Any, **named: Any) -> Any:
         del server_round
-        heard = list(others[0] if others else named.get("replies", named.get("results")))
+        heard = list(others[0] if others else named.get("replies", named.get("results", ())))
         passed.append(api.updates(self, heard))
         return api.aggregated(self, model, heard)
 

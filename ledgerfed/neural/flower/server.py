@@ -61,8 +61,8 @@ class ServerRun:
         if self._start is None:
             raise RefusedAppError(f"the ServerApp ends without starting a strategy; start {SUPPORTED}")
         self.start: Start = self._start
-        self.first = self.start.first if self.start.first is not None else first()
-        self.rounds = self.start.rounds
+        self.first: Any = self.start.first if self.start.first is not None else first()
+        self.rounds: int = self.start.rounds
         """How many rounds the strategy runs; this may be set until it has begun."""
 
     @property
@@ -158,8 +158,7 @@ class ServerRun:
             setattr(strategy, api.configure[kind], partial(self._configure, kind, configure))
         setattr(strategy, api.aggregate[TRAIN], self._aggregate_training)
         setattr(strategy, api.aggregate[EVALUATE], self._aggregate_evaluation)
-        calls_central = start.central is not None and self._calls_central
-        central = partial(self._central, start.central) if calls_central else None
+        central = partial(self._central, start.central) if start.central and self._calls_central else None
         return Terms(self.rounds, copied(self.first if self._model is None else self._model), central)
 
     def _configure(self, kind: str, configure: Any, /, *given: Any, **named: Any) -> list[Any]:

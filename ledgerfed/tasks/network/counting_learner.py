@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.neural.round_config import RoundNumber
 
 
@@ -21,3 +21,6 @@ class CountingLearner:
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
         return self.learner.evaluate(vector, RoundNumber.among(round_number, self.certified()))
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        return evaluate_certified(self.learner, vector, RoundNumber.among(round_number, self.certified()))

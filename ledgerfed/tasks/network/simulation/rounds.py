@@ -11,7 +11,7 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.network.links import Links
 from ledgerfed.neural.early_stopping import has_stalled
 from ledgerfed.neural.gossip import Shown, distrusted, gossip
-from ledgerfed.neural.learner import Learner
+from ledgerfed.neural.learner import Learner, evaluate_certified
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.configuration import FederationConfig
@@ -146,6 +146,7 @@ class NetworkRun(TaskRun):
         vector = read_model(basis, model, self.shards.get)
         for index, learner in enumerate(self._learners):
             try:
-                self.metrics.evaluated(index, self.round, model.hash(), learner.evaluate(vector, self.round))
+                found = evaluate_certified(learner, vector, self.round)
+                self.metrics.evaluated(index, self.round, model.hash(), found)
             except FitError as error:
                 self.unmeasured.append(SatOut(self.round, index, str(error)))

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import nullcontext
-from dataclasses import dataclass
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -22,7 +22,8 @@ from ledgerfed.neural.client_calls import Array
 from ledgerfed.neural.clients import Client, ClientLearner, found, to_arrays
 from ledgerfed.neural.distillation import DistillingLearner, found_distillation
 from ledgerfed.neural.export import write_safetensors
-from ledgerfed.neural.learner import Learner
+from ledgerfed.neural.flower.learner import NO_LOSS
+from ledgerfed.neural.learner import Learner, evaluate_certified
 from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.round_config import MemberConfig, RoundNumber, with_keys
 from ledgerfed.neural.time_limit import Turns
@@ -40,6 +41,8 @@ from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
+from ledgerfed.tasks.network.simulation.apps import AppArguments, NodeConfigs, app_members
+from ledgerfed.tasks.network.simulation.members import ROUNDS, SimulatedMembers
 from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
@@ -51,9 +54,14 @@ if TYPE_CHECKING:
 
 
 def simulate_network(
-    clients: Iterable[Client] | Mapping[Any, Client],
-    rounds: int = 10,
+    clients: Iterable[Client] | Mapping[Any, Client] | str | os.PathLike[str],
+    rounds: int | None = None,
     *,
+    members: int | None = None,
+    run_config: Mapping[str, Any] | None = None,
+    node_config: NodeConfigs | None = None,
+    options: Mapping[str, Any] | None = None,
+    python: str | os.PathLike[str] | None = None,
     rule: str | None = None,
     top_k: float | None = None,
     bits: int | None = None,
@@ -83,6 +91,11 @@ def simulate_network(
     Args:
         clients: objects with `get_parameters`, `fit` and `evaluate`, such as Flower's `NumPyClient` or
             `TorchClient`; a mapping names them. The first is the founder, and gives the first weights.
+            Or the folder of a Flower app, whose strategy gives the defaults below (docs/flower.md).
+        rounds: by default the app's, or else 10.
+        members: how many nodes run the app; each gets its `partition-id` and `num-partitions`.
+        run_config, node_config: overrides of the app's run config; keys for all nodes, or a list with each's.
+        options, python: the app's `loss_metric` and `evaluate_fn`; the interpreter that has its Flower.
         rule: how admitted updates are combined; by default "centered-clipping".
         top_k, bits: the share of its values that an update holds, by default all, in 8 or 16 bits.
         gossip_steps: so many times a round, members first average with their neighbours in the `topology`.
@@ -105,9 +118,8 @@ def simulate_network(
     docs/networks.md has the details. A client that fails sits that round out, with a warning and a note.
     Raises:
         InvalidValueError: an argument cannot be used.
-        FitError: the founder's client fails at the start, or no round is certified.
+        FitError: the founder's client fails at the start, an app is refused, or no round is certified.
     """
-    named = _named(clients)
     chosen = RoundOptions.chosen(
         rule=rule,
         top_k=top_k,
@@ -126,7 +138,7 @@ def simulate_network(
         topology=topology,
         degree=degree,
     )
-    if type(rounds) is not int or rounds < 1:
+    if rounds is not None and (type(rounds) is not int or rounds < 1):
         raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")
     if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):
         raise InvalidValueError(f"timeout is a number of seconds above 0, got {timeout!r}")
@@ -139,23 +151,58 @@ def simulate_network(
         raise InvalidValueError(
             f"config is a dict, or a function of the round that returns one; got {config!r:.80}"
         )
-    config = with_keys(config or {}, above=proximal_keys(chosen.plan.training(Training())))
+    config = with_keys(config or {})
     if callable(config):
         config(1)  # a function that fails does so before any client trains
-    basis, genesis, learners = _founded(named, public, config, timeout)
-    directory = None if workspace is None else Path(workspace)
+    of_app = AppArguments(
+        members=members, run_config=run_config, node_config=node_config, options=options, python=python
+    )
+    founding: AbstractContextManager[SimulatedMembers]
+    if isinstance(clients, str | os.PathLike):
+        if public is not None:
+            raise InvalidValueError("a Flower app shares weights, and does not distil; leave out public")
+        founding = app_members(clients, of_app, chosen.plan, rounds=rounds, config=config, timeout=timeout)
+    else:
+        of_app.require_none()
+        config = with_keys(config, above=proximal_keys(chosen.plan.training(Training())))
+        basis, genesis, learners = _founded(_named(clients), public, config, timeout)
+        founding = nullcontext(SimulatedMembers(basis, genesis, learners, chosen.plan, rounds or ROUNDS))
+    with founding as founded:
+        return _simulated(
+            founded,
+            replace(chosen, plan=founded.plan),
+            directory=None if workspace is None else Path(workspace),
+            mlflow=mlflow,
+            on_round=on_round,
+            on_progress=on_progress,
+        )
+
+
+def _simulated(
+    members: SimulatedMembers,
+    chosen: RoundOptions,
+    *,
+    directory: Path | None,
+    mlflow: str | None,
+    on_round: Callable[[int, list[Array]], object] | None,
+    on_progress: Callable[[str], None] | None,
+) -> NetworkSimulation:
+    """Return the federation after its rounds; the keywords are those of `simulate_network`."""
+    basis, genesis, learners, rounds = members.basis, members.genesis, members.learners, members.rounds
+    named = [*learners]
     agreed, running = with_agreed_sizes(
         chosen.sizes, chosen.configuration(basis, len(named)), learners, genesis
     )
     run = NetworkRun(agreed, running, genesis, chosen.links, metrics=MetricsLog(directory))
     with (
-        recording(run.metrics, [*named], workspace=directory, mlflow=mlflow) as record,
+        recording(run.metrics, named, workspace=directory, mlflow=mlflow) as record,
         progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell,
     ):
         announce = announcing(tell, rounds)
         stopped: list[str] = []
 
         def watch(played: PlayedRound, model: GlobalModel, read: ReadShard) -> None:
+            members.after_round()
             record(played)
             announce(played, model, read)
             if on_round is not None and not played.is_aborted:
@@ -164,15 +211,15 @@ def simulate_network(
                     stopped.append(f"on_round stopped the run after round {played.number}")
 
         until = Until(rounds=rounds, is_over=lambda: bool(stopped))
-        played = play_task(run, until, watch, workspace=directory, names=[*named])
-    notes = (*_notes([*named], played, run.unmeasured), *run.metrics.notes())
+        played = play_task(run, until, watch, workspace=directory, names=named)
+    notes = (*_notes(named, played, run.unmeasured), *run.metrics.notes())
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
-    notes += draw_notes(run.config, len(named))
+    notes += (*members.finish(), *draw_notes(run.config, len(named)))
     for note in notes:
-        warnings.warn(note, stacklevel=2)
-    notes += lighter_updates(played.decided, lambda index: repr([*named][index]))
-    notes += (*finish_notes(played.finish), *stopped)
+        warnings.warn(note, stacklevel=3)
+    notes += lighter_updates(played.decided, lambda index: repr(named[index]))
+    notes += (*finish_notes(played.finish), *stopped, *members.notes)
     certified = {one.round: one.model for one in played.decided}
     metrics = standing(run.metrics.entries(), run.config.genesis_model().hash(), certified)
     return NetworkSimulation(basis, learners, played, (*notes, *caveats(run.config)), metrics)
@@ -241,7 +288,7 @@ class NetworkSimulation:
         rows: list[dict[str, Any]] = []
         for name, learner in self._learners.items():
             try:
-                one = learner.evaluate(vector, number)
+                one = evaluate_certified(learner, vector, number)
             except FitError as error:
                 rows.append({"member": name, "error": str(error)})
             else:
@@ -306,8 +353,10 @@ def _is_true(answer: Any) -> bool:
 
 
 def _named(clients: Iterable[Client] | Mapping[Any, Client]) -> dict[str, Client]:
-    if isinstance(clients, str) or not isinstance(clients, Iterable):
-        raise InvalidValueError(f"clients is a list with each member's client, got {clients!r:.80}")
+    if not isinstance(clients, Iterable):
+        raise InvalidValueError(
+            f"clients is a list with each member's client, or a Flower app's folder; got {clients!r:.80}"
+        )
     given = [*(clients.items() if isinstance(clients, Mapping) else enumerate(clients))]
     named = {str(name): client for name, client in given}
     if not FEWEST_MEMBERS <= len(given) <= MOST_FOUNDERS:
@@ -346,8 +395,10 @@ def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatO
     yield from absences(names, played.sat_out, ())
     rounds: dict[tuple[str, str], list[str]] = {}
     silent = {(one.round, one.index) for one in played.sat_out}
+    if any(one.why == NO_LOSS for one in played.unscored):
+        yield NO_LOSS
     for one in played.unscored:
-        if (one.round, one.index) not in silent:
+        if (one.round, one.index) not in silent and one.why != NO_LOSS:
             rounds.setdefault((f"{names[one.index]!r} gave no scores in", one.why), []).append(str(one.round))
     told = {(one.index, one.why) for one in (*played.sat_out, *played.unscored)}
     for one in unmeasured:

@@ -1,0 +1,78 @@
+"""The `Learner` of a member whose client is a Flower app."""
+
+from __future__ import annotations
+
+import math
+from typing import Final
+
+from ledgerfed.errors import FitError
+from ledgerfed.neural.client_calls import Array, Config, Metrics
+from ledgerfed.neural.clients import ClientLearner, basis_of, to_arrays
+from ledgerfed.neural.flower.hosting import AppMember, HostedApp, Survey
+from ledgerfed.neural.learner import Evaluated, Trained, Vector
+from ledgerfed.neural.round_config import ordinal_of
+from ledgerfed.protocol.network_basis import NetworkBasis
+
+NO_LOSS: Final = (
+    "the app's ClientApp gives no loss, so no update is scored and only the direction gate and the rule "
+    "defend the model; let an @app.evaluate() handler return one, or name it with the option loss_metric=NAME"
+)
+
+
+def first_model(survey: Survey) -> tuple[NetworkBasis, list[bytes]]:
+    """Return the basis and the shards of the app's first model; FitError: it has none that can be trained."""
+    if not survey.model:
+        raise FitError(
+            "the app has no first weights, which come from a ServerApp; found the federation with the app's "
+            "folder as the client, and give its strategy the model's arrays"
+        )
+    return basis_of(survey.model)
+
+
+class AppLearner:
+    """Trains and evaluates as one of an app's members; its calls may come from two threads."""
+
+    def __init__(self, app: HostedApp, member: AppMember, survey: Survey, basis: NetworkBasis) -> None:
+        self._app, self._member, self._tensors = app, member, basis.tensors
+        app.names = app.names or [tensor.name for tensor in basis.tensors]
+        self._has_loss = survey.evaluates
+        self._trainer = ClientLearner(_AsClient(app, member, survey), basis)
+
+    def check(self) -> None:
+        """Compare the app's first model with the federation's; FitError: they differ."""
+        self._trainer.check()
+
+    def train(self, vector: Vector, round_number: int) -> Trained:
+        return self._trainer.train(vector, ordinal_of(round_number))
+
+    def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
+        if self._has_loss:
+            model = to_arrays(self._tensors, vector)
+            found = self._app.evaluate(self._member, ordinal_of(round_number), model)
+            if not math.isnan(found.loss):
+                return found
+        raise FitError(NO_LOSS)
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        """Return the member's metrics and those of `evaluate_fn`; the loss is NaN if the app gives none."""
+        model = to_arrays(self._tensors, vector)
+        return self._app.evaluate_certified(self._member, ordinal_of(round_number), model)
+
+
+class _AsClient:
+    """A member's app as the client that `ClientLearner` checks and trains."""
+
+    def __init__(self, app: HostedApp, member: AppMember, survey: Survey) -> None:
+        self._app, self._member, self._first = app, member, survey.model
+        self.parameter_names = [*survey.model] or None
+
+    def get_parameters(self, config: Config) -> list[Array]:
+        del config
+        return [*self._first.values()]
+
+    def fit(self, parameters: list[Array], config: Config) -> tuple[list[Array], int, Metrics]:
+        return self._app.train(self._member, config["server_round"], parameters)
+
+    def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:
+        found = self._app.evaluate(self._member, config["server_round"], parameters)
+        return found.loss, found.examples, found.metrics
