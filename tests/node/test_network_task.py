@@ -274,3 +274,41 @@ def test_a_models_shard_that_an_update_names_is_never_deleted(new_world) -> None
     sites.keep(0)
     assert world.verdicts(2)[3].reason is Reason.UNDECODABLE
     assert [world.store(0).blobs.has(digest) for digest in (named, other)] == [True, False]
+
+
+THREE_OF_FOUR = Training(fraction=3 << 14)
+
+
+@pytest.mark.slow
+def test_nobody_waits_for_a_member_that_is_not_drawn_and_it_still_scores(new_world) -> None:
+    sites = Sites(new_world, blocks=[(2, 0)] * 4, training=THREE_OF_FOUR)
+    assert sites.blocks_of(3) < 3 * (2 + WINDOWS.commit // 4)
+    for manifest in sites.world.agents[0].manifests():
+        assert Counter(v.reason for v in manifest.verdicts) == {Reason.ADMITTED: 3, Reason.NOT_DRAWN: 1}
+        assert all(scorer.voice for scorer in manifest.scorers)
+    assert sum(len(sites.said(index, "commit")) for index in range(4)) == 9
+
+
+@pytest.mark.slow
+def test_a_drawn_member_that_is_switched_off_costs_one_round_and_a_long_training_none(new_world) -> None:
+    sites = Sites(new_world, blocks=[(3 * WINDOWS.commit // 2, 0)] * 4, training=THREE_OF_FOUR)
+    sites.blocks_of(1)
+    off = max(sites.world.agents[0].task.pacing.course.drawn())
+    for number in range(2, 6):
+        sites.run(number, asleep={off})
+    assert [done.round for done in sites.world.view().certified] == [1, 3, 4, 5]
+
+
+@pytest.mark.slow
+def test_too_few_members_abort_nothing_and_a_latecomer_finds_the_training_finished(new_world) -> None:
+    sites = Sites(new_world, training=replace(THREE_OF_FOUR, rounds=2, patience=9))
+    world = sites.world
+    sites.run(9, asleep={2, 3}, until=lambda: world.view().block > 4 * WINDOWS.commit)
+    assert world.view().round == 1
+    sites.run(9, asleep={3}, until=lambda: len(world.view().certified) == 2)
+    finished = world.view()
+    sites.run(9, until=lambda: world.view().block > finished.block + 3 * WINDOWS.commit)
+    assert world.view().transcript == finished.transcript
+    assert all(agent.is_finished() and not agent.heard() for agent in world.agents.values())
+    said = [(finished.round - 1, "it has its 2 certified rounds")]
+    assert [sites.said(index, "finished") for index in range(4)] == [said] * 4
