@@ -53,6 +53,6 @@ def optimized(
         kept = [decode_shard(read(digest), len(span)) for digest in state[at :: len(spans)]]
         before = kept or [np.zeros(len(span), np.int64)] * training.moments
         move, *moments = optimizer.moved(np.where(is_plain, 0, step), before, basis.scale)
-        weights = saturated(basis, span, values + np.where(is_plain, step, move))
+        weights = saturated(basis, span, values + np.where(is_plain, step, move), values)
         rows.append([encode_shard(part) for part in (weights, *moments)])
     return tuple(shard for part in zip(*rows, strict=True) for shard in part)

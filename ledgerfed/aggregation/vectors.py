@@ -83,7 +83,7 @@ def combined(
     """Return the shards of the base model plus the `steps` of the updates; raises as that."""
     moves = steps(basis, updates, factors, read, trim=trim)
     return [
-        encode_shard(saturated(basis, span, values + move))
+        encode_shard(saturated(basis, span, values + move, values))
         for span, values, move in zip(basis.spans, model_values(basis, base, read), moves, strict=True)
     ]
 
@@ -130,11 +130,17 @@ def _stacks(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShar
     return (stack((next(reader) for reader in readers), len(readers)) for _ in basis.initial)
 
 
-def saturated(basis: NetworkBasis, span: range, values: Integers) -> Integers:
-    """Return the values at these positions, cut to what a shard and their tensors can hold."""
+def saturated(basis: NetworkBasis, span: range, values: Integers, before: Integers) -> Integers:
+    """Return the values at these positions, cut to what a shard and their tensors can hold.
+
+    A running variance that would be negative, as after a late or a hostile update, stays as it was `before`.
+    """
     cut, most = values.clip(-1 << MODEL_BITS, 1 << MODEL_BITS), LARGEST_FLOAT16 << basis.scale
     for tensor, end in zip(basis.tensors, accumulate(t.size for t in basis.tensors), strict=True):
         if tensor.dtype == "float16" and end > span.start:
             part = cut[max(0, end - tensor.size - span.start) : end - span.start]
             part.clip(-most, most, out=part)
+    for held in basis.variances:
+        here = slice(max(0, held.start - span.start), max(0, held.stop - span.start))
+        cut[here] = np.where(cut[here] < 0, before[here], cut[here])
     return cut

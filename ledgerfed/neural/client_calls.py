@@ -6,16 +6,20 @@ A worker imports this under the member's interpreter, so it needs the standard l
 from __future__ import annotations
 
 import logging
+import math
 import sysconfig
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
 import numpy as np
 
 from ledgerfed.errors import FitError
+from ledgerfed.neural.frozen import frozen_hash, frozen_names, frozen_weights, is_pinning, tensors_of, untied
 
 Array: TypeAlias = np.ndarray[Any, np.dtype[Any]]
 Config: TypeAlias = dict[str, Any]
@@ -27,6 +31,7 @@ _SIGNATURES: Final = {
     "evaluate": "evaluate(parameters, config) -> (loss, examples, metrics)",
     "predict": "predict(x) -> array",
     "distil": "distil(x, targets, config)",
+    "set_personal": "set_personal(arrays by name)",
 }
 _MAX_EXAMPLES: Final = (1 << 40) - 1
 _LONGEST_CAUSE: Final = 240
@@ -55,21 +60,62 @@ def members_code(what: str) -> Iterator[None]:
         raise FitError(f"{what} {_one_line(cause)}{_place(error)}; {remedy}") from error
 
 
+@dataclass(frozen=True, slots=True)
+class Traits:
+    """What a founder or a joining member must know of a client, beside its arrays.
+
+    `frozen` is the hash in hex of the frozen weights that do not travel, if there are any and they are to be
+    pinned. `labels` are a Keras model's own names of its arrays.
+    """
+
+    frozen: str | None = None
+    resolution: float | None = None
+    labels: list[str] = field(default_factory=list)
+
+
 class CheckedClient:
     """A client whose methods return what they promise or raise FitError; at most `limit` values each.
 
-    The arrays that it returns may be read-only, and may share memory with the client's model.
+    The arrays that it returns may be read-only, and may share memory with the client's model. Where a
+    client returns its whole `state_dict` and pins its frozen weights, these are taken out and put back here.
     """
 
     def __init__(self, client: Any, limit: int) -> None:
         self._client, self._limit = getattr(client, "numpy_client", client), limit  # Flower's to_client()
+        self._is_whole: bool | None = None
 
     def get_parameters(self, config: Config) -> list[Array]:
         """Return the model's arrays. If the client leaves that to a server: its PyTorch module's, or none."""
         with members_code("the client's get_parameters"):
-            own = self._client.get_parameters(config) if hasattr(self._client, "get_parameters") else []
-            arrays = self._arrays("get_parameters", own)
-            return arrays or self._arrays("get_parameters", list(self._state().values()))
+            return self._arrays("get_parameters", self._travelling(self._whole_model(config), config))
+
+    def traits(self, config: Config, *, is_pinned: bool = False) -> Traits:
+        """Return the client's traits; with `is_pinned`, the hash of its frozen weights whatever it sets."""
+        if hasattr(type(self._client), "worker_traits"):
+            found: Traits = self._client.worker_traits(config, is_pinned=is_pinned)
+            return found
+        with members_code("the client's frozen_parameters"):
+            frozen = self._frozen(config, is_pinned=is_pinned)
+            digest = frozen_hash(map(_array, frozen)) if frozen else None
+        with members_code("the client's weight_resolution"):
+            given = getattr(self._client, "weight_resolution", None)
+            resolution = None if given is None else _number(given)
+            if given is not None and not (resolution and 0 < resolution < math.inf):
+                raise FitError(f"the client's weight_resolution is {_shown(given)}; give a number above 0")
+            return Traits(digest, resolution, self._keras_names())
+
+    def get_personal(self) -> dict[str, Array]:
+        """Return the arrays that the client wants kept over restarts; most clients have none."""
+        with members_code("the client's get_personal"):
+            given = self._client.get_personal() if hasattr(self._client, "get_personal") else {}
+            if not isinstance(given, Mapping) or not all(isinstance(name, str) for name in given):
+                raise _wrong("get_personal", _shown(given), "return a dict of numpy arrays by name")
+            return dict(zip(given, _numeric("get_personal", [*given.values()]), strict=True))
+
+    def set_personal(self, arrays: dict[str, Array]) -> None:
+        """Give the client back what its `get_personal` returned."""
+        with members_code("the client's set_personal"):
+            self._method("set_personal")(arrays)
 
     def named_arrays(self, config: Config) -> dict[str, Array]:
         """Return the model's arrays by name, or by position as text; FitError: it has none."""
@@ -86,9 +132,9 @@ class CheckedClient:
         with members_code("the client's parameter_names"):
             names = getattr(self._client, "parameter_names", None)
             if names is None:
-                state = self._state()
+                state = {name: one for name, one in self._state().items() if name not in self._at_home}
                 return list(state) if _holds(state, arrays) else None
-            names = list(names)
+            names = self._travelling(list(names), {})
         if not all(isinstance(name, str) for name in names) or not len(set(names)) == len(names) == len(
             arrays
         ):
@@ -104,18 +150,21 @@ class CheckedClient:
             self.evaluate(parameters, config)
             return
         with members_code("the client's set_parameters"):
-            self._client.set_parameters(parameters)
+            self._client.set_parameters(self._completed(parameters, config))
 
     def fit(self, parameters: list[Array], config: Config) -> tuple[list[Array], int, Metrics]:
         """Return the trained arrays, a positive number of examples, and the metrics that are numbers."""
         with members_code("the client's fit"):
-            arrays, examples, metrics = _triple("fit", self._method("fit")(parameters, config))
+            result = self._method("fit")(self._completed(parameters, config), config)
+            arrays, examples, metrics = _triple("fit", result)
+            arrays = self._travelling(arrays, config)
             return self._arrays("fit", arrays), _examples("fit", examples), _metrics("fit", metrics)
 
     def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:
         """Return the loss, a positive number of examples, and the metrics that are numbers."""
         with members_code("the client's evaluate"):
-            loss, examples, metrics = _triple("evaluate", self._method("evaluate")(parameters, config))
+            result = self._method("evaluate")(self._completed(parameters, config), config)
+            loss, examples, metrics = _triple("evaluate", result)
             number = _number(loss)
             if number is None:
                 raise _wrong("evaluate", f"the loss {_shown(loss)}", "return one number")
@@ -139,25 +188,108 @@ class CheckedClient:
         return method
 
     def _arrays(self, method: str, given: object) -> list[Array]:
-        if not isinstance(given, list | tuple):
-            raise _wrong(method, f"the parameters {_shown(given)}", "return a list of numpy arrays")
-        arrays = [_array(one) for one in given]
-        for one, array in zip(given, arrays, strict=True):
-            if array.dtype.kind not in "biuf":
-                raise _wrong(method, f"{_shown(one)} as an array", "return numpy arrays of real numbers")
+        arrays = _numeric(method, given)
         size = sum(array.size for array in arrays)
         if size > self._limit:
-            raise _wrong(
-                method, f"{size:,} values, and the limit is {self._limit:,}", "return only what you train"
-            )
+            remedy = "return only what you train, or freeze more of a PyTorch module"
+            raise _wrong(method, f"{size:,} values, and the limit is {self._limit:,}", remedy)
         return arrays
+
+    def _whole_model(self, config: Config) -> Any:
+        own = self._client.get_parameters(config) if hasattr(self._client, "get_parameters") else []
+        return list(self._state().values()) if isinstance(own, list | tuple) and not own else own
+
+    def _frozen(self, config: Config, *, is_pinned: bool) -> list[Any]:
+        """Return the frozen weights that the client names, or those of its module that it does not send."""
+        if hasattr(self._client, "frozen_parameters"):
+            given = self._client.frozen_parameters()
+            if not isinstance(given, Mapping):
+                raise _wrong("frozen_parameters", _shown(given), "return a dict of arrays by name")
+            return [*given.values()] if is_pinned or self._pin_frozen() is not False else []
+        module = self._module()
+        if module is None or not (is_pinned or is_pinning(module, self._pin_frozen())):
+            if self._pin_frozen():
+                raise FitError(
+                    "the client sets pin_frozen, and holds no single PyTorch module; give it "
+                    "frozen_parameters() -> arrays by name"
+                )
+            return []
+        sent = [array for array in self.get_parameters(config) if array.size and array.min() != array.max()]
+        return [weight for weight in frozen_weights(module).values() if not _is_among(weight, sent)]
+
+    def _pin_frozen(self) -> bool | None:
+        given = getattr(self._client, "pin_frozen", None)
+        if given is not None and not isinstance(given, bool):
+            raise FitError(f"the client's pin_frozen is {_shown(given)}; give True, False or None")
+        return given
+
+    @cached_property
+    def _at_home(self) -> frozenset[str]:
+        """The names in the module's `state_dict` that are not to travel: frozen ones, and tied copies."""
+        module = None if hasattr(self._client, "frozen_parameters") else self._module()
+        if module is None or not is_pinning(module, self._pin_frozen()):
+            return frozenset()
+        tensors = tensors_of(module)
+        return frozenset(frozen_names(module)) | (tensors.keys() - untied(tensors).keys())
+
+    def _returns_all(self, config: Config) -> bool:
+        """Return whether the client deals in its whole `state_dict`, of which a part is not to travel."""
+        if self._is_whole is None:
+            self._is_whole = bool(self._at_home) and len(self._whole_model(config)) == len(self._state())
+        return self._is_whole
+
+    def _travelling(self, whole: Any, config: Config) -> Any:
+        if not isinstance(whole, list | tuple) or not self._returns_all(config):
+            return whole
+        names = self._state()
+        if len(whole) != len(names):
+            return whole
+        return [one for name, one in zip(names, whole, strict=True) if name not in self._at_home]
+
+    def _completed(self, arrays: list[Array], config: Config) -> list[Array]:
+        if not self._returns_all(config):
+            return arrays
+        tensors = tensors_of(self._module())
+        travelling = [tensor for name, tensor in tensors.items() if name not in self._at_home]
+        if len(arrays) != len(travelling):
+            raise FitError(
+                f"the client shares {len(travelling)} arrays beside its frozen ones, and the federation's "
+                f"model has {len(arrays)}; freeze the same layers as the founder"
+            )
+        given = dict(zip(map(id, travelling), arrays, strict=True))
+        return [given[id(one)] if id(one) in given else _array(one) for one in tensors.values()]
+
+    def _keras_names(self) -> list[str]:
+        models = [one for one in self._held() if hasattr(type(one), "non_trainable_weights")]
+        return [str(getattr(w, "path", w.name)) for w in models[0].weights] if len(models) == 1 else []
+
+    def _held(self) -> list[Any]:
+        return list(getattr(self._client, "__dict__", {}).values())
+
+    def _module(self) -> Any:
+        """Return the client's one PyTorch module; None if it has none or several."""
+        modules = [one for one in self._held() if hasattr(type(one), "named_parameters")]
+        modules = [module for module in modules if module.state_dict()]  # a loss is a module too
+        return modules[0] if len(modules) == 1 else None
 
     def _state(self) -> Mapping[str, Any]:
         """Return the `state_dict` of the client's one PyTorch module; empty if it has none or several."""
-        held = getattr(self._client, "__dict__", {}).values()
-        states = [one.state_dict() for one in held if hasattr(type(one), "named_parameters")]
-        states = [state for state in states if state]  # a loss is a module too
-        return states[0] if len(states) == 1 else {}
+        module = self._module()
+        return {} if module is None else dict(module.state_dict())
+
+
+def _numeric(method: str, given: object) -> list[Array]:
+    if not isinstance(given, list | tuple):
+        raise _wrong(method, f"the parameters {_shown(given)}", "return a list of numpy arrays")
+    arrays = [_array(one) for one in given]
+    for one, array in zip(given, arrays, strict=True):
+        if array.dtype.kind not in "biuf":
+            raise _wrong(method, f"{_shown(one)} as an array", "return numpy arrays of real numbers")
+    return arrays
+
+
+def _is_among(weight: Any, arrays: Sequence[Array]) -> bool:
+    return any(np.array_equal(_array(weight), one) for one in arrays if one.shape == tuple(weight.shape))
 
 
 def _array(value: Any) -> Array:

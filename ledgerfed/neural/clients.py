@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 import math
+import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.neural.client_calls import Array, CheckedClient, Config
+from ledgerfed.neural.client_calls import Array, CheckedClient, Config, Traits
+from ledgerfed.neural.grid import scale_for, small_weights
 from ledgerfed.neural.learner import Evaluated, Trained, Vector
+from ledgerfed.neural.round_config import MemberConfig, with_keys
+from ledgerfed.neural.round_config import round_config as round_config
 from ledgerfed.neural.running_statistics import marked
 from ledgerfed.neural.time_limit import Turns
 from ledgerfed.neural.vectors import model_shards
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.network_basis import (
     MAX_VALUES,
-    SCALE,
     SHARD_SIZE,
     VARIANCE,
     NetworkBasis,
@@ -55,12 +58,13 @@ class ClientLearner:
         self,
         client: Client,
         basis: NetworkBasis,
-        config: Mapping[str, Any] | None = None,
+        config: MemberConfig | None = None,
         *,
         timeout: float | None = None,
     ) -> None:
         self._client, self._tensors = CheckedClient(client, MAX_VALUES), basis.tensors
-        self._config, self._turns = dict(config or {}), Turns(timeout)
+        self._pinned = basis.pinned
+        self._config, self._turns = with_keys(config or {}), Turns(timeout)
 
     def check(self) -> None:
         """Compare the client's own model with the federation's, before any round; FitError: they differ."""
@@ -79,6 +83,8 @@ class ClientLearner:
         return Evaluated(loss if math.isfinite(loss) else math.inf, examples, metrics)
 
     def _check(self) -> None:
+        if self._pinned is not None:
+            _require_frozen(self._pinned, self._client.traits(round_config(self._config, 0), is_pinned=True))
         arrays = self._client.get_parameters(round_config(self._config, 0))
         if not arrays:  # as under Flower, only the founder needs a model to begin with
             return
@@ -105,34 +111,64 @@ class ClientLearner:
         return Trained(trained, examples, metrics)
 
 
+def check_pinned(basis: NetworkBasis, learners: Mapping[str, ClientLearner]) -> None:
+    """Raise FitError with a member's name unless all members have the frozen weights that are pinned."""
+    for name, learner in learners.items() if basis.pinned is not None else ():
+        try:
+            learner.check()
+        except FitError as error:
+            raise FitError(f"member {name!r}: {error}") from error
+
+
 def found(
     client: Client,
     *,
     builtin: str | None = None,
     shard_size: int = SHARD_SIZE,
-    config: Mapping[str, Any] | None = None,
+    config: MemberConfig | None = None,
 ) -> tuple[NetworkBasis, list[bytes]]:
     """Return the basis of a federation that trains this client's model, and the genesis model's shards.
 
     Raises:
         FitError: the client fails, or no federation can train its model.
     """
-    named = CheckedClient(client, MAX_VALUES).named_arrays(round_config(config or {}, 0))
-    return basis_of(named, builtin=builtin, shard_size=shard_size)
+    checked, first = CheckedClient(client, MAX_VALUES), round_config(config or {}, 0)
+    named = checked.named_arrays(first)
+    return basis_of(named, builtin=builtin, shard_size=shard_size, traits=checked.traits(first))
 
 
 def basis_of(
-    named: Mapping[str, Array], *, builtin: str | None = None, shard_size: int = SHARD_SIZE
+    named: Mapping[str, Array],
+    *,
+    builtin: str | None = None,
+    shard_size: int = SHARD_SIZE,
+    traits: Traits | None = None,
 ) -> tuple[NetworkBasis, list[bytes]]:
-    """Return the basis and the shards of a model that begins with these arrays; raises as `found`."""
+    """Return the basis and the shards of a model that begins with these arrays; raises as `found`.
+
+    It warns of weights that are too small for the grid.
+    """
+    traits, arrays = traits or Traits(), list(named.values())
     try:
         tensors = tuple(Tensor(name, array.shape, array.dtype.name) for name, array in named.items())
         require_tensors(tensors)
-        tensors = marked(tensors, list(named.values()))
-        shards = model_shards(_initial(tensors, list(named.values())), shard_size, SCALE)
-        return NetworkBasis(tensors, tuple(map(keccak, shards)), shard_size, SCALE, builtin=builtin), shards
+        tensors = marked(tensors, arrays, traits.labels)
+        vector = _initial(tensors, arrays)
+        scale = scale_for(tensors, arrays, traits.resolution)
+        shards = model_shards(vector, shard_size, scale)
+        basis = NetworkBasis(
+            tensors=tensors,
+            initial=tuple(map(keccak, shards)),
+            shard_size=shard_size,
+            scale=scale,
+            builtin=builtin,
+            pinned=None if traits.frozen is None else bytes.fromhex(traits.frozen),
+        )
     except InvalidValueError as error:
         raise FitError(str(error)) from None
+    for line in small_weights(basis, arrays):
+        warnings.warn(line, stacklevel=2)
+    return basis, shards
 
 
 def to_arrays(tensors: Sequence[Tensor], vector: Vector) -> list[Array]:
@@ -141,11 +177,6 @@ def to_arrays(tensors: Sequence[Tensor], vector: Vector) -> list[Array]:
         return [
             part.astype(tensor.dtype) for tensor, part in zip(tensors, _parts(tensors, vector), strict=True)
         ]
-
-
-def round_config(config: Mapping[str, Any], round_number: int) -> Config:
-    """Return a member's keys and the round's number, under both names that Flower's examples give it."""
-    return {**config, "server_round": round_number, "current_round": round_number}
 
 
 def require_finite(method: str, name: str, values: Array, remedy: str) -> None:
@@ -167,6 +198,20 @@ def _initial(tensors: Sequence[Tensor], arrays: Sequence[Array]) -> Vector:
                 f"be below {_EXACT_INTEGERS:,}; leave that array out"
             )
     return vector
+
+
+def _require_frozen(pinned: bytes, traits: Traits) -> None:
+    if traits.frozen is None:
+        raise FitError(
+            f"the federation's model rests on frozen weights with the SHA-256 {pinned.hex()[:16]}, and the "
+            "client shows none; freeze the founder's layers and set pin_frozen, or define frozen_parameters"
+        )
+    if traits.frozen != pinned.hex():
+        raise FitError(
+            f"the client's frozen weights have the SHA-256 {traits.frozen[:16]}, and the federation's have "
+            f"{pinned.hex()[:16]}; load the founder's checkpoint in the same type, freeze the same layers, "
+            "and train or seed those that are initialised at random"
+        )
 
 
 def _require_no_negative_variance(method: str, tensor: Tensor, values: Vector) -> None:

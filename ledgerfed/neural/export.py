@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import warnings
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -12,9 +13,11 @@ from ledgerfed.errors import StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.models.safetensors import header, stored
 from ledgerfed.neural.client_calls import Array
+from ledgerfed.neural.grid import listed
+from ledgerfed.neural.running_statistics import as_members_see
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network_basis import VARIANCE, NetworkBasis
 from ledgerfed.protocol.vector import ReadShard
 
 
@@ -30,7 +33,8 @@ def safetensors_pieces(
 ) -> Iterator[bytes]:
     """Yield a model's file: its tensors in their own types, with `model_hash` and `round` as metadata.
 
-    The built-in Transformer's description is the metadata `builtin`.
+    The built-in Transformer's description is the metadata `builtin`, and the hash of frozen weights that did
+    not travel is `frozen_sha256`. It warns of a negative running variance, which rules 6 let through.
     Raises:
         NotFoundError: `read` lacks a shard.
         InvalidValueError: the model does not fit the basis.
@@ -38,21 +42,36 @@ def safetensors_pieces(
     metadata = {"model_hash": to_hex(model.hash())}
     if basis.builtin is not None:
         metadata["builtin"] = basis.builtin
+    if basis.pinned is not None:
+        metadata["frozen_sha256"] = basis.pinned.hex()
     if round_number is not None:
         metadata["round"] = str(round_number)
     yield header(((tensor.name, tensor.shape, tensor.dtype) for tensor in basis.tensors), metadata)
     shards = model_values(basis, model, read)
     rest: Array = np.empty(0)
-    for tensor in basis.tensors:
+    negative: dict[str, None] = {}
+    for tensor in as_members_see(basis).tensors:
         missing = tensor.size
         while missing:
             if not rest.size:
                 rest = next(shards) * 2.0**-basis.scale  # exact: a model's values have at most 45 bits
             part, rest = rest[:missing], rest[missing:]
             missing -= part.size
+            if tensor.statistic == VARIANCE and part.min() < 0:
+                negative[tensor.name] = None
             with np.errstate(over="ignore"):  # float16, as a client gets it
                 piece = stored(part, tensor.dtype)
             yield piece
+    if negative:
+        warnings.warn(negative_variances([*negative]), stacklevel=2)
+
+
+def negative_variances(names: Sequence[str]) -> str:
+    """Return the line that says of these tensors that they hold a negative variance."""
+    return (
+        f"the certified model has a negative running variance in {listed(names)}, so it may predict NaN; set "
+        "those values to 0 after loading, or train a further round"
+    )
 
 
 def write_arrays(path: Path, arrays: Mapping[str, Array], *, private: bool = False) -> None:

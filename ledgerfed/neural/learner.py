@@ -17,11 +17,15 @@ Vector: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Trained:
-    """The vector after local training on so many `examples`; `metrics` are for the member alone."""
+    """The vector after local training on so many `examples`; `metrics` are for the member alone.
+
+    `notes` say what of it an update cannot carry.
+    """
 
     vector: Vector
     examples: int
     metrics: dict[str, float] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -24,9 +24,17 @@ _NAMES: Final = {
 _NEW_LAYER: Final = (1, 0, 0, 1)
 
 
-def marked(tensors: Sequence[Tensor], arrays: Sequence[Array] = ()) -> tuple[Tensor, ...]:
-    """Return the tensors with `statistic` set; `arrays` are their first values, if these are known."""
-    kinds = {at: _kind_by_name(tensor) for at, tensor in enumerate(tensors)}
+def marked(
+    tensors: Sequence[Tensor], arrays: Sequence[Array] = (), labels: Sequence[str] = ()
+) -> tuple[Tensor, ...]:
+    """Return the tensors with `statistic` set.
+
+    `arrays` are their first values, if these are known, and `labels` their names in a Keras model.
+    """
+    names = labels if len(labels) == len(tensors) else [tensor.name for tensor in tensors]
+    kinds = [
+        _kind_by_name(name) if one.is_trained else None for one, name in zip(tensors, names, strict=True)
+    ]
     for end in range(len(_NEW_LAYER), len(tensors) + 1):
         layer = slice(end - len(_NEW_LAYER), end)
         if _are_numbered_twins(tensors[layer]) and _is_batch_norm(arrays[layer], tensors[end : end + 1]):
@@ -40,9 +48,8 @@ def as_members_see(basis: NetworkBasis) -> NetworkBasis:
     return basis if basis.statistics else replace(basis, tensors=marked(basis.tensors))
 
 
-def _kind_by_name(tensor: Tensor) -> str | None:
-    kinds = (kind for kind, pattern in _NAMES.items() if pattern.search(tensor.name))
-    return next(kinds, None) if tensor.is_trained else None
+def _kind_by_name(name: str) -> str | None:
+    return next((kind for kind, pattern in _NAMES.items() if pattern.search(name)), None)
 
 
 def _is_batch_norm(values: Sequence[Array], following: Sequence[Tensor]) -> bool:

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -24,6 +25,7 @@ from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.round_input import Candidate
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.neural.grid import coarse_variances, small_changes
 from ledgerfed.neural.learner import Learner, ShardStore, Trained, Vector
 from ledgerfed.neural.scoring import scores_of_losses
 from ledgerfed.neural.vectors import Compressor, moved, read_difference, read_model
@@ -75,19 +77,28 @@ class NetworkTask:
         Raises:
             InvalidValueError: a gate would refuse it, with reason and remedy. The residual stays as it was.
         """
-        self._on_trained(start, trained)
         base, compressor = start.base.hash(), self._compressor_for(start)
+        is_first, notes = self._before is None, list[str]()
         self._before = base, compressor.residual
         try:
             with np.errstate(over="ignore", invalid="ignore"):  # the compressor names such a value
                 vector = self.base_vector(start)
-                shards = compressor.shards(trained.vector - vector, vector)
+                difference = trained.vector - vector
+                shards = compressor.shards(difference, vector)
+            notes += coarse_variances(compressor.coarse)
+            if is_first or compressor.was_empty:  # later, small changes are those of a converged model
+                for line in small_changes(self._basis, difference):
+                    if compressor.was_empty:
+                        raise InvalidValueError(line)
+                    notes.append(line)
             examples, hashes = min(max(0, trained.examples), MAX_SAMPLES), tuple(map(self._store.put, shards))
             update = VectorUpdate(start.config.schema, base, examples, self._basis.size, hashes)
             return unless_refused(start, update, self._store.get)
         except InvalidValueError:
             compressor.residual = self._before[1]
             raise
+        finally:
+            self._on_trained(start, replace(trained, notes=tuple(notes)))
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return validator `index`'s scores; it evaluates the base model and each other update once.

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from fnmatch import fnmatchcase
 from typing import Any, Final
 
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError
 from ledgerfed.neural.client_calls import Array, Config, Metrics
+from ledgerfed.neural.frozen import frozen_names, frozen_weights, is_pinning, tensors_of, untied
 
 _missing: ImportError | None = None
 try:
@@ -24,6 +26,8 @@ except ImportError as error:  # raised by the constructor: `from ledgerfed impor
 Loss = Callable[[Any, Any], Any]
 """The mean loss of a batch, from the module's outputs and the targets."""
 _TARGET_KEYS: Final = ("label", "labels", "target", "y")
+_TINY_RATE: Final = 5e-6
+"""Below this learning rate, steps need a finer grid than the usual one."""
 
 
 class TorchClient:
@@ -34,6 +38,11 @@ class TorchClient:
     integer targets are classes (cross-entropy of logits; one output is the logit of class 1), and others are
     fitted by mean squared error. Each call of `fit` runs `epochs` with a new `optimizer(parameters, lr=)`,
     Adam unless given; `distil` runs `distil_epochs`. Shuffling and dropout follow from `seed` and the round.
+    A `proximal_mu` in the config of `fit` adds FedProx's term to the loss.
+
+    With `pin_frozen`, parameters that need no gradient do not travel, tied ones travel once, and all members
+    must have the same frozen ones. By default that holds for a module of over 50 million values. `personal`
+    layers are trained and stay with the member; they are given by name, by pattern or by class.
 
     Raises:
         InvalidValueError: the module, the data or a setting is none of that.
@@ -53,6 +62,8 @@ class TorchClient:
         optimizer: Callable[..., Any] | None = None,
         distil_epochs: int = 1,
         seed: int = 0,
+        pin_frozen: bool | None = None,
+        personal: str | type | Iterable[str | type] = (),
     ) -> None:
         if _missing is not None:
             raise ConfigurationError("TorchClient needs PyTorch: pip install torch") from _missing
@@ -68,7 +79,20 @@ class TorchClient:
             if not isinstance(count, int) or count < 1:
                 raise InvalidValueError(f"{name} is {count!r}; give a positive integer")
         self.module = module
+        if pin_frozen is not None and not isinstance(pin_frozen, bool):
+            raise InvalidValueError(f"pin_frozen is {pin_frozen!r}; give True, False or None")
+        self._personal = _personal_names(module, personal) if personal else []
+        self._at_home = set(self._personal)
+        self._pinned: dict[str, Any] = {}
+        if is_pinning(module, pin_frozen):
+            tensors = tensors_of(module)
+            self._pinned = {
+                name: one for name, one in frozen_weights(module).items() if name not in self._personal
+            }
+            self._at_home |= {*frozen_names(module), *(tensors.keys() - untied(tensors).keys())}
         self.parameter_names = list(self._state())
+        if isinstance(learning_rate, float) and 0 < learning_rate < _TINY_RATE:
+            self.weight_resolution = learning_rate / 256
         self._train = _checked("train", train)
         self._validation = self._train if validation is None else _checked("validation", validation)
         self._loss, self._optimizer, self._learning_rate = loss, optimizer or torch.optim.Adam, learning_rate
@@ -76,11 +100,11 @@ class TorchClient:
         self._seed, self._round, self._calls = seed, 0, 0
 
     def get_parameters(self, config: Config | None = None) -> list[Array]:  # noqa: ARG002 - Flower's signature
-        """Return copies of the tensors of the module's `state_dict`; bfloat16 becomes float32."""
+        """Return copies of the shared tensors of the module's `state_dict`; bfloat16 becomes float32."""
         return [_to_numpy(tensor) for tensor in self._state().values()]
 
     def set_parameters(self, parameters: Sequence[Array]) -> None:
-        """Load arrays in the order of the `state_dict`; FitError: they are of another architecture."""
+        """Load arrays in the order of `parameter_names`; FitError: they are of another architecture."""
         state = self._state()
         if len(parameters) != len(state):
             raise FitError(
@@ -94,13 +118,34 @@ class TorchClient:
                     f"{list(array.shape)}; use the founder's architecture"
                 )
             tensor.copy_(_to_tensor(array))
-            if name.endswith("running_var"):  # rounded differences may take a small variance below zero
+            if name.endswith("running_var"):  # a federation under rules 6 may have a negative one
                 tensor.clamp_(min=0)
+
+    def frozen_parameters(self) -> dict[str, Any]:
+        """Return the frozen tensors that do not travel, by name."""
+        return dict(self._pinned)
+
+    def get_personal(self) -> dict[str, Array]:
+        """Return copies of the personal tensors, by name."""
+        tensors = self.module.state_dict()
+        return {name: _to_numpy(tensors[name]) for name in self._personal}
+
+    def set_personal(self, arrays: Mapping[str, Array]) -> None:
+        """Load what `get_personal` returned; FitError: it is of other layers."""
+        tensors = self.module.state_dict()
+        own = {(name, tuple(tensors[name].shape)) for name in self._personal}
+        if odd := own ^ {(name, array.shape) for name, array in arrays.items()}:
+            raise FitError(
+                f"the stored personal layers and the module's differ in {min(odd)[0]!r}; name the same layers"
+            )
+        for name, array in arrays.items():
+            tensors[name].copy_(_to_tensor(array))
 
     def fit(self, parameters: list[Array], config: Config) -> tuple[list[Array], int, Metrics]:
         """Train from `parameters`; return the new ones, and the examples and loss of the last epoch."""
         self.set_parameters(parameters)
-        loss, examples = self._descend(self._train, self._own_loss, self._epochs, config)
+        mu = float(config.get("proximal_mu", 0))
+        loss, examples = self._descend(self._train, self._own_loss, self._epochs, config, mu)
         return self.get_parameters(), examples, {"loss": loss}
 
     def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:  # noqa: ARG002
@@ -112,7 +157,7 @@ class TorchClient:
             for outputs, y in map(self._forward, self._batches(self._validation, shuffle=False)):
                 total += float(self._own_loss(outputs, y)) * len(y)
                 examples += len(y)
-                if not y.is_floating_point() and (hit := _hits(outputs, y)) is not None:
+                if not y.is_floating_point() and (hit := _hits(_logits(outputs), y)) is not None:
                     hits.append(hit)
         metrics = {"accuracy": float(torch.cat(hits).float().mean())} if hits else {}
         return total / max(examples, 1), examples, metrics
@@ -122,7 +167,7 @@ class TorchClient:
         self.module.eval()
         with torch.no_grad():
             parts = _to_tensor(x).split(self._batch_size)
-            outputs = torch.cat([self.module(self._placed(part)) for part in parts]).float()
+            outputs = torch.cat([_logits(self.module(self._placed(part))) for part in parts]).float()
         if self._gives_logits():
             outputs = outputs.sigmoid() if self._is_binary(outputs) else outputs.softmax(1)
         return _to_numpy(outputs)
@@ -130,12 +175,20 @@ class TorchClient:
     def distil(self, x: Array, targets: Array, config: Config) -> None:
         """Train the module towards `targets`, which are of the kind that `predict` returns."""
         loss = self._soft_loss if self._gives_logits() else _squared_error
-        self._descend((_to_tensor(x), _to_tensor(targets)), loss, self._distil_epochs, config)
+        data = _to_tensor(x), _to_tensor(targets)
+        self._descend(data, lambda outputs, y: loss(_logits(outputs), y), self._distil_epochs, config)
 
-    def _descend(self, data: Any, loss_of: Loss, epochs: int, config: Config) -> tuple[float, int]:
+    def _descend(
+        self, data: Any, loss_of: Loss, epochs: int, config: Config, mu: float = 0
+    ) -> tuple[float, int]:
         number = int(config.get("server_round", 0))
         self._round, self._calls = number, self._calls + 1 if number == self._round else 1
         trained = [weight for weight in self.module.parameters() if weight.requires_grad]
+        for name in (name for name, weight in self._pinned.items() if weight.requires_grad):
+            raise FitError(
+                f"the module's {name!r} was pinned as frozen, and now needs a gradient; keep it frozen"
+            )
+        anchors = self._anchors() if mu else []
         optimizer = self._optimizer(trained, lr=self._learning_rate)
         self.module.train()
         with self._seeded(number, self._calls):
@@ -144,10 +197,16 @@ class TorchClient:
                 for outputs, y in map(self._forward, self._batches(data, shuffle=True)):
                     loss = loss_of(outputs, y)
                     optimizer.zero_grad()
-                    loss.backward()
+                    (loss + mu / 2 * sum((now - then).square().sum() for now, then in anchors)).backward()
                     optimizer.step()
                     total, examples = total + loss.item() * len(y), examples + len(y)
         return total / max(examples, 1), examples
+
+    def _anchors(self) -> list[tuple[Any, Any]]:
+        """Return each shared weight that is trained, with a copy of it."""
+        tensors = untied(tensors_of(self.module))
+        shared = (tensor for name, tensor in tensors.items() if name not in self._at_home)
+        return [(weight, weight.detach().clone()) for weight in shared if weight.requires_grad]
 
     @contextmanager
     def _seeded(self, *place: int) -> Iterator[None]:
@@ -186,7 +245,9 @@ class TorchClient:
 
     def _own_loss(self, outputs: Any, y: Any) -> Any:
         if self._loss is not None:
-            return self._loss(outputs, y)
+            is_torchs = getattr(self._loss, "__module__", "").startswith("torch.")
+            return self._loss(_logits(outputs) if is_torchs else outputs, y)
+        outputs = _logits(outputs)
         if y.is_floating_point():
             return _squared_error(outputs, y)
         if self._is_binary(outputs):
@@ -218,7 +279,33 @@ class TorchClient:
         return self._loss in losses or type(self._loss) in losses
 
     def _state(self) -> dict[str, Any]:
-        return {name: value for name, value in self.module.state_dict().items() if torch.is_tensor(value)}
+        state = self.module.state_dict().items()
+        return {name: value for name, value in state if torch.is_tensor(value) and name not in self._at_home}
+
+
+def _personal_names(module: Any, personal: Any) -> list[str]:
+    """Return the names of the tensors in the layers that are given by name, pattern or class."""
+    tensors, chosen = tensors_of(module), set()
+    for layer in personal if isinstance(personal, Iterable) and not isinstance(personal, str) else [personal]:
+        if isinstance(layer, type):
+            starts = tuple(f"{n}.".lstrip(".") for n, one in module.named_modules() if isinstance(one, layer))
+            names = [name for name in tensors if name.startswith(starts)]
+        elif isinstance(layer, str):
+            names = [name for name in tensors if fnmatchcase(name, layer) or fnmatchcase(name, f"{layer}.*")]
+        else:
+            names = []
+        if not names:
+            raise InvalidValueError(
+                f"personal has {getattr(layer, '__name__', layer)!r:.60}, which is no name or class of a "
+                f"layer with weights; name one as the state_dict does, such as {[*tensors][-1]!r}"
+            )
+        chosen |= {id(tensors[name]) for name in names}
+    return [name for name, tensor in tensors.items() if id(tensor) in chosen]
+
+
+def _logits(outputs: Any) -> Any:
+    """Return the tensor in the outputs of a Hugging Face model; other outputs as they are."""
+    return getattr(outputs, "logits", outputs)
 
 
 def _checked(name: str, data: Any) -> Any:

@@ -85,6 +85,8 @@ class Compressor:
         trained = basis.size - sum(len(held) for held in basis.frozen) - len(self._statistics)
         self._kept = None if training.top_k == ONE else -(-trained * training.top_k // ONE)
         self.coarse: tuple[str, ...] = ()
+        self.was_empty = False
+        """Whether the last difference was rounded to zeros."""
         self.residual: Vector = np.zeros(basis.size, np.float32)
 
     def shards(self, difference: Vector, base: Vector | None = None) -> list[bytes]:
@@ -107,6 +109,7 @@ class Compressor:
         remedy = "lower the learning rate, or standardise the inputs"
         _require_within(owed, DIFFERENCE_BITS - basis.scale, "update", remedy)
         chosen, shards, missed = self._chosen(owed), [], []
+        self.was_empty = True
         for span in basis.spans:
             here = slice(span.start, span.stop)
             values = chosen[here] * np.float32(2.0**basis.scale)
@@ -117,6 +120,7 @@ class Compressor:
                 sent, is_missed = self._with_variances(values, places - span.start, base[places])
                 missed += places[is_missed].tolist()
             owed[here] -= sent.astype(np.float32) * np.float32(2.0**-basis.scale)
+            self.was_empty = self.was_empty and not sent.any()
             shards.append(encode_difference(sent))
         owed[self._statistics] = 0
         self.residual, self.coarse = owed, _names_at(basis, missed)

@@ -16,8 +16,9 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.neural.client_calls import Array, Config, Metrics
+from ledgerfed.neural.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.neural.client_loading import names_folder, split_spec
+from ledgerfed.neural.personal import PersonalFile
 from ledgerfed.neural.worker_main import NO_NUMPY, OLD_PYTHON
 from ledgerfed.neural.worker_process import WorkerProcess
 from ledgerfed.neural.worker_wire import Message
@@ -26,6 +27,8 @@ from ledgerfed.protocol.network_basis import MAX_VALUES
 TIMEOUT: Final = 3600.0
 LEAST_TIME_TO_START: Final = 120.0
 """Seconds for imports and for loading data, however short the limit of a call is."""
+_CHANGING: Final = ("fit", "evaluate", "distil")
+"""The calls after which personal arrays are kept."""
 
 
 class WorkerClient:
@@ -35,6 +38,7 @@ class WorkerClient:
     took more than `timeout` seconds. Calls wait for one another, and raise FitError with one line. The worker
     runs in `cwd`, against which relative paths are read. What the client prints, and its tracebacks,
     are appended to `log`; without one, prints go to standard error and a traceback to a temporary file.
+    With a `personal` file, each worker begins with the personal arrays that the last one had.
     """
 
     def __init__(
@@ -57,6 +61,7 @@ class WorkerClient:
         """What the member should know of how its client was loaded."""
         self.parameter_names: list[str] | None = None
         """The names of what `get_parameters` last returned, if the client has any."""
+        self.personal: PersonalFile | None = None
         self._start = {"call": "start", "spec": spec, "options": dict(options or {}), "limit": MAX_VALUES}
         self._python, self._timeout, self._cwd, self._log = python, timeout, cwd, log
         self._tracebacks = log
@@ -86,11 +91,29 @@ class WorkerClient:
         finally:
             self._turn.release()
 
+    def rest(self) -> None:
+        """End the worker until the next call, unless one is under way."""
+        if self._turn.acquire(blocking=False):
+            try:
+                self._discard()
+            finally:
+                self._turn.release()
+
     def get_parameters(self, config: Config) -> list[Array]:
         """Return the arrays of the client's model."""
         head, arrays = self._call("get_parameters", [], config)
         self.parameter_names = head["names"]
         return arrays
+
+    def worker_traits(self, config: Config, *, is_pinned: bool = False) -> Traits:
+        """Return `CheckedClient.traits` of the client in the worker."""
+        return Traits(**self._call("traits", [], config, is_pinned=is_pinned)[0])
+
+    def load_personal(self) -> None:
+        """Give a running client the personal arrays that their file holds now."""
+        with self._turn:
+            if self._process is not None and self._process.is_running:
+                self._load_personal()
 
     def set_parameters(self, parameters: list[Array]) -> None:
         """Load a model into the client."""
@@ -120,11 +143,26 @@ class WorkerClient:
             self._require_worker()
             return self._exchange(what, {"call": "app", **request}, arrays, self._timeout)
 
-    def _call(self, method: str, arrays: Sequence[Array], config: Config) -> Message:
+    def _call(self, method: str, arrays: Sequence[Array], config: Config, **more: bool) -> Message:
         with self._turn:
             self._require_worker()
-            request = {"call": method, "config": config}
-            return self._exchange(f"the client's {method}", request, arrays, self._timeout)
+            keeps_personal = self.personal is not None and method in _CHANGING
+            request = {"call": method, "config": config, "keeps_personal": keeps_personal, **more}
+            limit = self._timeout if method != "traits" else max(self._timeout, LEAST_TIME_TO_START)
+            head, returned = self._exchange(f"the client's {method}", request, arrays, limit)
+            names = head.pop("personal", [])
+            if self.personal is not None and names:
+                self.personal.write(dict(zip(names, returned[-len(names) :], strict=True)))
+            return head, returned[: len(returned) - len(names)]
+
+    def _load_personal(self) -> None:
+        if self.personal is None or not (kept := self.personal.read()):
+            return
+        request = {"call": "set_personal", "personal": [*kept]}
+        try:
+            self._exchange("the client's set_personal", request, [*kept.values()], LEAST_TIME_TO_START)
+        except FitError as error:
+            raise FitError(f"{error}, or move {self.personal.path} away to start afresh") from error
 
     def _require_worker(self) -> None:
         if self._closed:
@@ -143,6 +181,7 @@ class WorkerClient:
         try:
             limit = max(self._timeout, LEAST_TIME_TO_START)
             head, _ = self._exchange(f"loading {self._start['spec']}", self._start, [], limit)
+            self._load_personal()
         except FitError:
             self._discard()  # the member may correct the file before the next round
             raise

@@ -7,6 +7,7 @@ this file lies, and none of that package's dependencies, so a client may import 
 from __future__ import annotations
 
 import faulthandler
+import hashlib
 import importlib.util
 import os
 import queue
@@ -14,6 +15,7 @@ import signal
 import sys
 import threading
 import traceback
+from dataclasses import asdict
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, Final, NoReturn
 
@@ -53,6 +55,7 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
     from ledgerfed.neural.worker_wire import send
 
     keep_flower_quiet()
+    kept = b""
     while True:
         head, arrays = inbox.get()
         try:
@@ -63,8 +66,16 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
                 head, arrays = {"is_app": is_loaded_app(loaded), "notes": notes}, []
             elif head["call"] == "app":
                 head, arrays = loaded.answer(head, arrays)
+            elif head["call"] == "set_personal":
+                client.set_personal(dict(zip(head["personal"], arrays, strict=True)))
+                head, arrays = {}, []
+            elif head["call"] == "traits":
+                head, arrays = asdict(client.traits(head["config"], is_pinned=head["is_pinned"])), []
             else:
+                is_kept = head["keeps_personal"]
                 head, arrays = _answer(client, head["call"], arrays, head["config"])
+                if is_kept:
+                    kept = _add_personal(client.get_personal(), head, arrays, kept)
         except FitError as error:
             lines = traceback.format_exception(error.__cause__) if error.__cause__ else []
             head, arrays = {"error": str(error), "traceback": "".join(lines)}, []
@@ -89,6 +100,19 @@ def _answer(client: CheckedClient, call: str, arrays: list[Array], config: dict[
     else:
         client.set_parameters(arrays, config)
     return {}, []
+
+
+def _add_personal(
+    personal: dict[str, Array], head: dict[str, Any], arrays: list[Array], kept: bytes
+) -> bytes:
+    """Add personal arrays to a reply, unless their hash is that of the `kept` ones; return their hash."""
+    digest = hashlib.sha256(repr([(name, one.shape, one.dtype) for name, one in personal.items()]).encode())
+    for array in personal.values():
+        digest.update(array.tobytes())
+    if digest.digest() != kept:
+        head["personal"] = [*personal]
+        arrays += personal.values()
+    return digest.digest()
 
 
 def _listen(requests: IO[bytes], inbox: queue.SimpleQueue[Message]) -> NoReturn:
@@ -141,3 +165,5 @@ def _import_ledgerfed() -> None:
 
 if __name__ == "__main__":
     main()
+elif __name__ == "__mp_main__":  # a data loader's process that was not forked imports the client again
+    _import_ledgerfed()

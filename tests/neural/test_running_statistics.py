@@ -9,8 +9,10 @@ import pytest
 from support.networks import TinyClient
 from support.shards import Shelf
 
+from ledgerfed.aggregation.stack import FACTOR_ONE
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.neural.clients import ClientLearner, basis_of, found
+from ledgerfed.neural.export import safetensors_pieces
 from ledgerfed.neural.gossip import gossip
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.neural.vectors import Compressor, moved, read_difference, read_model
@@ -182,3 +184,19 @@ def test_under_top_k_every_round_is_certified_with_the_measured_variance(is_rele
     seen = np.array([read_model(basis, model, store.get)[-WIDTH:] for model in run.models])
     assert seen.min() > 0.009
     assert seen[-1].max() < 0.03
+
+
+@pytest.mark.parametrize("trim", [None, 1])
+def test_a_round_leaves_a_variance_as_it_is_rather_than_make_it_negative(trim):
+    tensors = [Tensor("w", (7,)), Tensor("v", (3,), statistic=VARIANCE), Tensor("bn.running_var", (1,))]
+    shelf, factor = Shelf(tensors, 8, base=[4] * 11), FACTOR_ONE if trim else FACTOR_ONE // 3
+    rows = [[-6] * 7 + [-6, -4, -6, -6]] * 3
+    assert shelf.combined(rows, [factor] * 3, trim) == [-2] * 7 + [4, 0, 4, -2]
+
+
+def test_an_export_with_a_negative_variance_of_an_earlier_federation_says_so():
+    shelf = Shelf([Tensor("w", (2,)), Tensor("bn.running_var", (2,))], base=[-1, 1, 1, -1])
+    with pytest.warns(
+        UserWarning, match=r"negative running variance in 'bn\.running_var', so it may predict"
+    ):
+        assert [*safetensors_pieces(shelf.basis, shelf.base, shelf.read)]

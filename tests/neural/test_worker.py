@@ -209,13 +209,45 @@ def test_a_corrected_file_is_loaded_by_the_next_call(folder):
         assert fit(client) == [1, 1]
 
 
+def link_numpy(environment):
+    (packages,) = environment.glob("lib/*/site-packages")
+    for part in Path(np.__file__).parents[1].glob("numpy*"):
+        os.symlink(part, packages / part.name)
+
+
 def test_another_interpreter_needs_numpy_and_nothing_else(folder, monkeypatch):
     monkeypatch.delenv("PYTHONPATH", raising=False)
     venv.create(folder / "env", symlinks=True)
     with worker(folder, python=Path("env/bin/python")) as client:
         with pytest.raises(FitError, match="has no numpy"):
             client.start()
-        (packages,) = folder.glob("env/lib/*/site-packages")
-        for part in Path(np.__file__).parents[1].glob("numpy*"):
-            os.symlink(part, packages / part.name)
+        link_numpy(folder / "env")
         assert fit(client, run="import importlib.util as u; assert not u.find_spec('rfc8785')") == [1, 1]
+
+
+CHILD_OF_A_LOADER = """
+import multiprocessing
+from concurrent.futures import ProcessPoolExecutor
+from ledgerfed.errors import FitError
+
+def row():
+    return len(FitError.__name__)
+
+class Client:
+    def fit(self, parameters, config):
+        with ProcessPoolExecutor(1, multiprocessing.get_context(config["start"])) as pool:
+            return parameters, pool.submit(row).result(), {}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("start", ["spawn", "forkserver"])
+def test_a_loaders_process_that_is_not_forked_finds_ledgerfed_under_another_interpreter(
+    tmp_path, start, monkeypatch
+):
+    (tmp_path / "client.py").write_text(CHILD_OF_A_LOADER)
+    venv.create(tmp_path / "env", symlinks=True)
+    link_numpy(tmp_path / "env")
+    monkeypatch.delenv("PYTHONPATH", raising=False)
+    with worker(tmp_path, python=Path("env/bin/python")) as client:
+        assert client.fit([], {"start": start})[1] == len("FitError")

@@ -14,6 +14,8 @@ CERTIFIED: Final = "certified.json"
 """The certified rounds of a network (`tasks.network.record`)."""
 OWN_MODEL: Final = "own-model.safetensors"
 """The model of a member that distils."""
+PERSONAL: Final = "personal.safetensors"
+"""The layers and other arrays that a member's client keeps to itself (`neural.personal`)."""
 
 
 def note_certified(directory: Path, manifests: Mapping[int, bytes]) -> None:

@@ -32,7 +32,7 @@ from ledgerfed.training.task import RoundStart
 class NodeNetwork(NodeTask):
     """The `NodeTask` of a member that trains a network.
 
-    `learner` gets one call at a time. A `scorer` is a second learner on the same data, which evaluates while
+    `learner` gets one call at a time. A `scorer` is a second learner on the same data, which scores while
     the first one trains; without it, a long training keeps a validator from scoring. `metrics` keeps what
     both report. `rest` is called while the training is finished, to end the workers.
     """
@@ -53,7 +53,7 @@ class NodeNetwork(NodeTask):
         self.metrics = metrics or MetricsLog()
         self._training = Training(node, trains, self.metrics)
         self._scoring = Scoring(node, evaluates)
-        self._loss = OwnLoss(node, evaluates, self.metrics)
+        self._loss = OwnLoss(node, trains, self.metrics)
         self._opened_at = b""
         self.pacing: Pacing = Pacing(node)
         self._course = self.pacing.course

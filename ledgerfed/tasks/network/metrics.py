@@ -58,7 +58,9 @@ class MetricsLog:
         return dict(sorted(found.items()))
 
     def trained(self, start: RoundStart, trained: Trained) -> None:
-        """Keep the metrics of the `fit` that began at `start`."""
+        """Keep the metrics of the `fit` that began at `start`, and its notes."""
+        for line in trained.notes:
+            self.note(line)
         entry = RoundMetrics(
             member=start.index,
             round=start.round,

@@ -13,21 +13,29 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.neural.clients import ClientLearner
 from ledgerfed.neural.distillation import DistillingLearner
 from ledgerfed.neural.learner import Learner
+from ledgerfed.neural.personal import PersonalFile
 from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import CLIENT_LOG
-from ledgerfed.tasks.network.files import OWN_MODEL
+from ledgerfed.tasks.network.files import OWN_MODEL, PERSONAL
+from ledgerfed.tasks.network.second_worker import FirstWorker, Scorer
 
 
 @dataclass(frozen=True, slots=True)
 class Learners:
-    """A member's `trainer`, and the `scorer` that evaluates meanwhile."""
+    """A member's `trainer`, and the `scorer` that can evaluate meanwhile."""
 
     trainer: Learner
     scorer: Learner
+    workers: tuple[WorkerClient, ...] = ()
+
+    def rest(self) -> None:
+        """End the workers until they are called again."""
+        for worker in self.workers:
+            worker.rest()
 
 
 def client_worker(
@@ -70,17 +78,26 @@ def client_learners(
     client = site.client
     with ExitStack() as stack:
         first = stack.enter_context(worker())
-        trainer: ClientLearner | DistillingLearner
-        scorer: Learner
+        first.personal = PersonalFile(site.home / PERSONAL)
+        own: ClientLearner | DistillingLearner
         if client.public is not None:  # it scores by its own trained model, without a call of the client
             public, state = read_public(Path(client.public)), site.home / OWN_MODEL
-            trainer = scorer = DistillingLearner(first, basis, public, client.config, state=state)
+            own = DistillingLearner(first, basis, public, client.config, state=state)
+            learners = Learners(trainer=own, scorer=own, workers=(first,))
         else:
-            trainer = ClientLearner(first, basis, client.config)
-            scorer = ClientLearner(stack.enter_context(worker()), basis, client.config)
+            own, second = ClientLearner(first, basis, client.config), stack.enter_context(worker())
+            second.personal = PersonalFile(site.home / PERSONAL, is_read_only=True)
+            trainer = FirstWorker(own)
+            scorer = Scorer(
+                trainer,
+                second=ClientLearner(second, basis, client.config),
+                worker=second,
+                note=lambda line: site.tell("note", line),
+            )
+            learners = Learners(trainer=trainer, scorer=scorer, workers=(first, second))
         with loading(client, site.tell):
-            trainer.check()
-        yield Learners(trainer, scorer)
+            own.check()
+        yield learners
 
 
 @contextmanager

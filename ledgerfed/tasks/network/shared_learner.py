@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from ledgerfed.errors import LedgerFedError
@@ -46,19 +46,34 @@ class LearnerSession:
         self.evaluations += 1
         return found
 
+    def next_evaluation(self, read: Callable[[], Vector], round_number: int) -> Callable[[], Evaluated]:
+        """Take a place in the queue now, and return the job that evaluates what `read` gives; it must run."""
+        self._line_up()
+
+        def evaluate() -> Evaluated:
+            with self._turn(is_lined_up=True):
+                return self._shared.learner.evaluate(read(), round_number)
+
+        return evaluate
+
     def dismiss(self) -> None:
         """End the job at its next call; a call under way runs on."""
         with self._shared.changed:
             self._is_dismissed = True
             self._shared.changed.notify_all()
 
+    def _line_up(self) -> None:
+        with self._shared.changed:
+            self._shared.queue.append(self)
+
     @contextmanager
-    def _turn(self) -> Iterator[None]:
+    def _turn(self, *, is_lined_up: bool = False) -> Iterator[None]:
         queue = self._shared.queue
         changed = self._shared.changed
+        if not is_lined_up:
+            self._line_up()
         try:
             with changed:
-                queue.append(self)
                 changed.wait_for(lambda: self._is_dismissed or queue[0] is self)
             if self._is_dismissed:
                 raise DismissedError("the round has gone on without this result")

@@ -28,7 +28,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.task import Recorder, Seat, Task, refuse_options
 from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
-from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
+from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL, PERSONAL
 from ledgerfed.tasks.network.founding import Genesis, in_scratch, with_basis
 from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork
@@ -145,13 +145,17 @@ class VectorTask(Task):
         return NetworkRecord(site.home, seat, size=site.client.size)
 
     def files(self, home: Path) -> Iterable[Path]:
-        return home / CERTIFIED, home / OWN_MODEL, home / METRICS
+        return home / CERTIFIED, home / OWN_MODEL, home / PERSONAL, home / METRICS
 
     def kept_blobs(self, home: Path) -> Iterable[bytes]:
         return kept_blobs(home)
 
     def describe_files(self, names: Sequence[str]) -> Iterable[str]:
-        words = {OWN_MODEL: "the member's own model", METRICS: "the metrics of its client"}
+        words = {
+            OWN_MODEL: "the member's own model",
+            PERSONAL: "its personal layers",
+            METRICS: "the metrics of its client",
+        }
         return [kind for name, kind in words.items() if name in names]
 
     def require_movable(self, config: FederationConfig) -> None:
