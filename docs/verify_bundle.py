@@ -1086,6 +1086,7 @@ class Network:
         same("the number of values", ends[-1], self.width)
         pairs = [*zip(self.basis["tensors"], pairwise([0, *ends]), strict=True)]
         self.statistics = [span for tensor, span in pairs if "statistic" in tensor]
+        self.variances = [span for tensor, span in pairs if tensor.get("statistic") == "variance"]
         self.moments = {}
         self.halves = [span for tensor, span in pairs if tensor["dtype"] == "float16"]
         with zipfile.ZipFile(path) as archive:
@@ -1140,6 +1141,9 @@ class Network:
                 for start, end in self.halves:
                     part = slice(max(0, start - k * step), max(0, end - k * step))
                     values[part] = [within(value, 65504 << self.basis["scale"]) for value in values[part]]
+                for start, end in self.variances:
+                    for at in range(max(0, start - k * step), min(len(values), end - k * step)):
+                        values[at] = before[at] if values[at] < 0 else values[at]
                 self.shards[k] = write_shard(values)
         state = [shard for moment in zip(*self.moments.values(), strict=True) for shard in moment]
         return H(network_model(config, n, map(H, [*self.shards, *state])))
