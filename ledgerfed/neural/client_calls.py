@@ -130,11 +130,11 @@ class CheckedClient:
         They are its attribute `parameter_names`, or the keys of a `state_dict` that holds these arrays.
         """
         with members_code("the client's parameter_names"):
-            names = getattr(self._client, "parameter_names", None)
-            if names is None:
+            given = getattr(self._client, "parameter_names", None)
+            if given is None:
                 state = {name: one for name, one in self._state().items() if name not in self._at_home}
                 return list(state) if _holds(state, arrays) else None
-            names = self._travelling(list(names), {})
+            names: list[str] = self._travelling(list(given), {})
         if not all(isinstance(name, str) for name in names) or not len(set(names)) == len(names) == len(
             arrays
         ):

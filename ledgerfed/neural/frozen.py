@@ -22,7 +22,8 @@ def is_pinning(module: Any, pin_frozen: bool | None) -> bool:
     """Return whether a PyTorch module's frozen weights stay with the members."""
     if pin_frozen is not None:
         return pin_frozen
-    return sum(one.numel() for one in module.state_dict().values() if hasattr(one, "numel")) > MOST_VALUES
+    size: int = sum(one.numel() for one in module.state_dict().values() if hasattr(one, "numel"))
+    return size > MOST_VALUES
 
 
 def tensors_of(module: Any) -> dict[str, Any]:

@@ -160,6 +160,7 @@ def test_the_unused_original_of_a_layer_that_peft_copies_is_not_pinned():
 
     head = nn.ModuleDict({"original_module": nn.Linear(1, 1), "modules_to_save": nn.Linear(1, 1)})
     net = nn.ModuleDict({"body": nn.Linear(1, 1, bias=False), "head": head}).requires_grad_(False)
+    head["modules_to_save"].requires_grad_(True)
     assert list(frozen.frozen_weights(net)) == ["body.weight"]
 
 
