@@ -19,7 +19,7 @@ from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.client_calls import Array
-from ledgerfed.neural.clients import Client, ClientLearner, found, to_arrays
+from ledgerfed.neural.clients import Client, ClientLearner, check_pinned, found, to_arrays
 from ledgerfed.neural.distillation import DistillingLearner, found_distillation
 from ledgerfed.neural.export import write_safetensors
 from ledgerfed.neural.flower.learner import NO_LOSS
@@ -379,11 +379,9 @@ def _founded(
     turns = Turns(timeout)
     if public is None:
         basis, shards = turns.run("get_parameters", lambda: found(founder, config=config))
-        return (
-            basis,
-            shards,
-            {n: ClientLearner(c, basis, config, timeout=timeout) for n, c in clients.items()},
-        )
+        learners = {n: ClientLearner(c, basis, config, timeout=timeout) for n, c in clients.items()}
+        check_pinned(basis, learners)
+        return basis, shards, {**learners}
     shared = read_public(Path(public) if isinstance(public, os.PathLike) else public)
     basis, shards = turns.run("predict", lambda: found_distillation(founder, shared, config=config))
     students = {n: DistillingLearner(c, basis, shared, config, timeout=timeout) for n, c in clients.items()}
