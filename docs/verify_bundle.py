@@ -24,6 +24,7 @@ import struct
 import sys
 import tempfile
 import zipfile
+from bisect import bisect_right
 from fractions import Fraction
 from functools import cache, lru_cache
 from itertools import accumulate, count, groupby, islice, pairwise, zip_longest
@@ -996,7 +997,7 @@ def signed_values(data, width):
 
 
 def write_shard(values):
-    width = max(max(values), ~min(values)).bit_length() // 8 + 1
+    width = max(max(values, default=0), ~min(values, default=0)).bit_length() // 8 + 1
     return bytes([width]) + b"".join(value.to_bytes(width, "little", signed=True) for value in values)
 
 
@@ -1075,6 +1076,14 @@ def server_optimizer(settings, number, scale):
     return moved
 
 
+def evenly_among(ranges, most):
+    """Return at most so many evenly spaced positions of these ranges."""
+    starts = [0, *accumulate(map(len, ranges))]
+    count = min(starts[-1], most)
+    ordinals = (k * starts[-1] // count for k in range(count))
+    return [ranges[at := bisect_right(starts, ordinal) - 1][ordinal - starts[at]] for ordinal in ordinals]
+
+
 class Network:
     """The shards of the model in force, which each round computes anew; those of updates stay on the disk."""
 
@@ -1088,9 +1097,12 @@ class Network:
         self.statistics = [span for tensor, span in pairs if "statistic" in tensor]
         self.variances = [span for tensor, span in pairs if tensor.get("statistic") == "variance"]
         self.moments = {}
+        descended = [range(*span) for t, span in pairs if "float" in t["dtype"] and "statistic" not in t]
+        self.sample = evenly_among(descended, min(1 << 15, self.basis["shard_size"]))
         self.halves = [span for tensor, span in pairs if tensor["dtype"] == "float16"]
         with zipfile.ZipFile(path) as archive:
-            self.shards = [self.read(archive, digest) for digest in self.held(first)]
+            begun = [self.read(archive, digest) for digest in self.held(first)]
+        self.shards, self.steps = begun[: len(self.basis["initial"])], begun[len(self.basis["initial"]) :]
 
     def held(self, digests):
         for digest in digests:
@@ -1130,6 +1142,7 @@ class Network:
 
         settings = config["training"].get("optimizer")
         optimizer = settings and server_optimizer(settings, manifest["round"], self.basis["scale"])
+        sampled = []
         with zipfile.ZipFile(self.path) as archive:
             for k, shard in enumerate(self.shards):
                 before = signed_values(shard[1:], shard[0])
@@ -1145,8 +1158,12 @@ class Network:
                     for at in range(max(0, start - k * step), min(len(values), end - k * step)):
                         values[at] = before[at] if values[at] < 0 else values[at]
                 self.shards[k] = write_shard(values)
+                here = (at % step for at in self.sample if at // step == k)
+                sampled += [within(values[at] - before[at], 1 << 44) for at in here]
+        memory = 0 if "public" in self.basis else config["gates"].get("step_memory", 0)
+        self.steps = [*self.steps, write_shard(sampled)][-memory:] if memory else []
         state = [shard for moment in zip(*self.moments.values(), strict=True) for shard in moment]
-        return H(network_model(config, n, map(H, [*self.shards, *state])))
+        return H(network_model(config, n, map(H, [*self.shards, *state, *self.steps])))
 
     def optimized(self, optimizer, k, steps):
         """Return the moves that the server optimiser makes of shard k's steps, and keep its new moments."""

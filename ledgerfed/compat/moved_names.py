@@ -51,6 +51,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "consensus.secure.rules": {
         "consensus.secure.rules": "Before=BatchStart After=BatchResult Opened=OpenedTotal"
     },
+    "consensus.vector.decision": {"consensus.vector.judging": "AGAINST_PROGRESS"},
     "datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "datasets.health": "load_health_patients load_health_wards",

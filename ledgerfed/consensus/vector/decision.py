@@ -1,104 +1,117 @@
 """Decides a round of the scheme `vector`: which differences count, and the model that they make.
 
-An honest update often makes another member's loss worse, since their data differ. So a bad score alone
-refuses next to nothing. Rules:
+Rules:
 - `min_updates` updates with influence must pass the gates V1-V6;
-- V7 refuses an update that is reversed (`consensus.vector.direction`);
-- validators **find an update below** a score if more than f of them say so, and so does the median of the
-  scores that count, where there is one. So f liars refuse nothing, even if an honest validator is away;
-- V8 refuses an update that they find below `score_floor`;
-- V8 refuses one that they find below minus `regret_limit` if it is also long: `outlier_factor` times the
-  usual norm, or half that if it goes against the model's progress. The limit grows in proportion for a member
-  with more examples than usual, which takes more steps;
-- an update with too few scores is admitted: validators whose clients fail cost nobody else a round. V7, the
-  clipping and the rule need no scores;
-- V7 and V8 refuse neither update of a pair (`RoundInput.is_pair`): unlike members pull against each other;
+- an update that brings nothing new (`consensus.vector.novelty`) has no influence in the round, and so no
+  weight. If it is admitted, it has the quality 0;
+- V7 and V8 judge the updates (`consensus.vector.judging`), and those of members with unlike data are excused
+  (`consensus.vector.unlike`);
 - the admitted updates must hold more than half of the influence. `consensus.vector.weights` weighs them;
-- each has full quality: a member that is unlike the others may get less weight, but no bad name.
+- an agreed size is unlocked, unless the update's score is below 0;
+- a new update has full quality: a member that is unlike the others may get less weight, but no bad name.
+
+Without `step_memory` every update is new, none is excused or spared, and no size is agreed.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
-from typing import Final
 
-from ledgerfed.consensus.collusion import scores_of
 from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, measured
-from ledgerfed.consensus.scores import ScorerWeights, counted_scores
-from ledgerfed.consensus.vector.direction import Direction, directions
-from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.scores import ScorerWeights
+from ledgerfed.consensus.vector import unlike
+from ledgerfed.consensus.vector.course import Bearing, Course
+from ledgerfed.consensus.vector.judging import judged
 from ledgerfed.consensus.vector.next_model import next_shards
-from ledgerfed.consensus.vector.weights import Usual, clipping, for_a_pair, usual_of, weighed
+from ledgerfed.consensus.vector.running import Statistics
+from ledgerfed.consensus.vector.sizes import agreed_size, room, within_size
+from ledgerfed.consensus.vector.weights import (
+    Leeway,
+    Usual,
+    clipping,
+    counted_examples,
+    for_a_pair,
+    usual_of,
+    weighed,
+)
 from ledgerfed.consensus.weights import influences, require_weight
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.quorum import one_honest
-from ledgerfed.protocol.score import ONE, lower_median
-
-AGAINST_PROGRESS: Final = -ONE // 8
-"""Below this share of agreement, an update goes against the model's progress."""
+from ledgerfed.protocol.model import GlobalModel, vector_model
+from ledgerfed.protocol.score import ONE
+from ledgerfed.released import keep_released
 
 
 def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights: ScorerWeights) -> Decision:
     """Return the verdicts and the new model; RoundAbortedError: too few updates count."""
-    config = given.config
-    passed = [c for c in candidates if c.reason is None]
     verdicts = [Verdict(c.index, c.reason or Reason.ADMITTED, measures=c.measures) for c in candidates]
-    influence = influences(given, passed)
+    passed = [c for c in candidates if c.reason is None]
     if not given.enough_updates.is_met(c.index for c in passed):  # else so many have influence
-        raise _aborted(f"{len(passed)} updates passed the gates, {config.min_updates} are needed", verdicts)
+        needed = given.enough_updates.needed
+        raise _aborted(f"{len(passed)} updates passed the gates, {needed} are needed", verdicts)
+    statistics = Statistics.of(given, passed)
+    passed = [statistics.left_out(within_size(given, c)) for c in passed]
+    earned = influences(given, passed)
+    course = Course.of(given, passed)
+    bearings = dict.fromkeys(earned, Bearing()) if course is None else course.bearings(earned)
+    influence = {index: value * bearings[index].is_new for index, value in earned.items()}
     usual = usual_of(passed, influence)
     if given.is_pair(passed):
         usual = for_a_pair(given, usual)
-    found = directions(given, passed, influence)
-    for c in passed:
-        verdicts[c.index] = _judge(given, c, usual, found[c.index], scorer_weights)
-    admitted = [c for c in passed if verdicts[c.index].admitted]
+    found = judged(given, passed, usual, bearings, scorer_weights)
+    excused = unlike.excused(found, bearings, influence)
+    found |= {index: replace(found[index], reason=Reason.ADMITTED) for index in excused}
+    admitted = [c for c in passed if found[c.index].admitted]
     if 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values()):
-        raise _aborted("the admitted updates hold no more than half of the influence", verdicts)
-    weights, rule = weighed(given, admitted, usual)
-    final = require_weight(tuple(replace(v, weight=weights.get(v.index, 0)) for v in verdicts))
+        why = "the admitted updates hold no more than half of the influence"
+        raise _aborted(why, [found.get(v.index, v) for v in verdicts])
+    unlocked = (c for c in passed if agreed_size(given, c.index) and (found[c.index].score or 0) >= 0)
+    leeway = Leeway(
+        rooms={c.index: room(given, c, usual.samples) for c in unlocked},
+        spared=unlike.spared(found, bearings, influence),
+        statistics=statistics,
+    )
+    weights, rule = weighed(given, admitted, usual, leeway)
+    for c in passed:
+        more = _measures(given, c, usual, leeway)
+        if course is not None:
+            more |= bearings[c.index].measures | {"unlike": int(c.index in excused)}
+        verdicts[c.index] = _with(replace(found[c.index], weight=weights.get(c.index, 0)), more)
+    require_weight(tuple(verdicts))
     shards = next_shards(given, admitted, weights, rule)
-    contributors = sum(v.weight > 0 for v in final)
-    model = vector_model(config.schema, contributors, config.width, tuple(map(keccak, shards)))
-    return Decision(final, {c.index: ONE for c in admitted}, model, aggregation=rule, shards=shards)
+    model = _model(given, weights, tuple(map(keccak, shards)))
+    if course is not None:
+        steps, along = course.advanced(model, dict(zip(model.shards, shards, strict=True)).__getitem__)
+        shards, model = (*shards, *steps), _model(given, weights, (*model.shards, *map(keccak, steps)))
+        verdicts = [_with(v, {"along": along[v.index]}) if v.index in along else v for v in verdicts]
+    qualities = {c.index: ONE * bearings[c.index].is_new for c in admitted}
+    return Decision(tuple(verdicts), qualities, model, aggregation=rule, shards=shards)
 
 
-def _judge(
-    given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
-) -> Verdict:
-    gates = given.config.gates
-    heard = counted_scores(given, scorer_weights, candidate.index)
-    limit = gates.outlier_factor * usual.norm * max(usual.samples, vector_of(candidate).n_samples)
-    limit //= usual.samples * ONE
-    if direction.progress < AGAINST_PROGRESS:
-        limit //= 2
-    measures = dict(candidate.measures) | {
-        "clipping": clipping(given, candidate, usual),
-        "lead": direction.lead,
-        "norm_limit": limit,
-        "progress": direction.progress,
+def _measures(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway) -> dict[str, int]:
+    """Return what went into an update's weight, as its verdict names it."""
+    found = {"clipping": clipping(given, candidate, usual, leeway)}
+    if not given.config.gates.step_memory:
+        return found
+    return found | {
+        "counted": counted_examples(given, candidate, usual, leeway) // ONE,
+        "norm": isqrt(candidate.square),
+        "size": agreed_size(given, candidate.index),
+        "spared": int(candidate.index == leeway.spared),
     }
-    score = lower_median(heard) if heard else None
-    verdict = Verdict(candidate.index, Reason.ADMITTED, score, measures=measured(measures), heard=heard)
-    if given.is_pair(usual.influence):
-        return verdict
-    if direction.is_reversed:
-        return replace(verdict, reason=Reason.REVERSED)
-    is_long = isqrt(candidate.square) > limit
-    floor = max(gates.score_floor, -gates.regret_limit) if is_long else gates.score_floor
-    return replace(verdict, reason=Reason.LOW_SCORE) if _is_below(given, verdict, floor) else verdict
 
 
-def _is_below(given: RoundInput, verdict: Verdict, floor: int) -> bool:
-    say_so = (index for index, score in scores_of(given, verdict.index).items() if score < floor)
-    is_vouched_for = one_honest(given.config.committee).is_met(say_so)
-    return is_vouched_for and (verdict.score is None or verdict.score < floor)
+def _with(verdict: Verdict, measures: Mapping[str, int]) -> Verdict:
+    return replace(verdict, measures=measured({**dict(verdict.measures), **measures}))
+
+
+def _model(given: RoundInput, weights: Mapping[int, int], shards: tuple[bytes, ...]) -> GlobalModel:
+    contributors = sum(weight > 0 for weight in weights.values())
+    return vector_model(given.config.schema, contributors, given.config.width, shards)
 
 
 def _aborted(why: str, verdicts: Sequence[Verdict]) -> RoundAbortedError:
@@ -106,3 +119,6 @@ def _aborted(why: str, verdicts: Sequence[Verdict]) -> RoundAbortedError:
     refused = Counter(v.reason for v in verdicts if not v.admitted)
     listed = ", ".join(f"{count} {reason}" for reason, count in sorted(refused.items()))
     return RoundAbortedError(f"{why} ({listed}); the round aborts")
+
+
+keep_released(__name__)

@@ -60,14 +60,18 @@ def directions(
     for at, candidate in enumerate(passed):
         share = progress[at].share
         usual = _usual_if_apart(progress, at, heard)
-        has_bad_name = given.reputations[candidate.index].trainer.b >= BAD_NAME
         is_reversed = (
-            (has_bad_name and usual > LOW_FLOOR)
+            (has_bad_name(given, candidate.index) and usual > LOW_FLOOR)
             or PROGRESS_FLOOR < usual < -3 * share
             or LEAD_FLOOR < _usual_if_apart(lead, at, heard) < -3 * lead[at].share
         )
         found[candidate.index] = Direction(share, lead[at].share, is_reversed)
     return found
+
+
+def has_bad_name(given: RoundInput, index: int) -> bool:
+    """Return whether much of a member's recent evidence as a trainer is bad."""
+    return given.reputations[index].trainer.b >= BAD_NAME
 
 
 def _usual_if_apart(found: Sequence[Tally], at: int, influences: Sequence[int]) -> int:

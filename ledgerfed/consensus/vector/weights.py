@@ -1,13 +1,19 @@
 """Weighs the admitted updates of a network by the federation's rule.
 
 Rules:
-- an update longer than `trace_cap` times the usual norm is clipped to that length, before the rule sees it;
+- an update longer than `trace_cap` times the usual norm is clipped to that length, before the rule sees it.
+  An **unlocked** size multiplies that length by its room (`consensus.vector.sizes`), and the rule sees the
+  update divided by it;
 - of n updates with influence, the rule tolerates f = (n - 1) // 3, and one of three. Only the mean, and any
   rule with fewer than three updates, has f = 0. The manifest states f;
 - a pair (`RoundInput.is_pair`) gets the mean, since a robust rule would choose one of the two;
 - a rule that weighs whole updates gives each a part. Its share is that part times its author's influence,
   its examples up to `sample_cap` times the usual number, and `stale_discount` for each model by which its
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
+- the examples of an unlocked size count in full. Among three or more, that raises no share beyond a third;
+- under the mean and centered clipping, the spared update (`consensus.vector.unlike`) has at least the weight
+  that its share gives without rule and clipping, as long as it moves the model by at most LONGEST_PULL of the
+  usual norm. A third of the members can do as much together;
 - a rule by coordinate gives each update one vote. Its weight is the clipping times that discount times its
   influence over the largest, and scales it before the median or the trimmed mean is taken.
 
@@ -17,18 +23,23 @@ So the weights and the rule in a manifest determine the model.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from math import isqrt
+from typing import Final
 
 from ledgerfed.aggregation.information import ratio_cap
 from ledgerfed.aggregation.vectors import gram, rule_weights
 from ledgerfed.consensus.round_input import Candidate, RoundInput, order_key
 from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.running import Statistics
 from ledgerfed.consensus.weights import discounted
 from ledgerfed.protocol.network_basis import read_network_basis
-from ledgerfed.protocol.quorum import faults_among
+from ledgerfed.protocol.quorum import PAIR, faults_among
 from ledgerfed.protocol.rule import BY_COORDINATE, Aggregation, Rule
 from ledgerfed.protocol.score import ONE, weighted_median
+
+LONGEST_PULL: Final = ONE // 3
+_SPARING: Final = (Rule.MEAN, Rule.CENTERED_CLIPPING)
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +49,22 @@ class Usual:
     influence: Mapping[int, int]
     norm: int
     samples: int
+
+
+@dataclass(frozen=True, slots=True)
+class Leeway:
+    """The Q16 `rooms` of the unlocked sizes by index, the `spared` update, and the running `statistics`."""
+
+    rooms: Mapping[int, int] = field(default_factory=dict)
+    spared: int | None = None
+    statistics: Statistics = field(default_factory=Statistics)
+
+    def room(self, index: int) -> int:
+        """Return the Q16 factor on the longest norm of an update."""
+        return self.rooms.get(index, ONE)
+
+
+NO_LEEWAY: Final = Leeway()
 
 
 def usual_of(passed: Sequence[Candidate], influence: Mapping[int, int]) -> Usual:
@@ -56,20 +83,29 @@ def for_a_pair(given: RoundInput, usual: Usual) -> Usual:
     return replace(usual, norm=usual.norm * given.config.gates.sample_cap >> 16)
 
 
-def clipping(given: RoundInput, candidate: Candidate, usual: Usual) -> int:
+def clipping(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway = NO_LEEWAY) -> int:
     """Return the Q16 factor that cuts an update to the longest norm that counts."""
-    return ratio_cap(isqrt(candidate.square), given.config.gates.trace_cap, usual.norm)
+    room = leeway.room(candidate.index)
+    of_weights = ratio_cap(isqrt(candidate.square), given.config.gates.trace_cap * room >> 16, usual.norm)
+    return min(of_weights, leeway.statistics.clipping(candidate.index, usual.influence, room))
+
+
+def counted_examples(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway) -> int:
+    """Return the Q16 number of an update's examples that count for its share."""
+    examples = vector_of(candidate).n_samples * ONE
+    is_unlocked = candidate.index in leeway.rooms
+    return examples if is_unlocked else min(examples, given.config.gates.sample_cap * usual.samples)
 
 
 def weighed(
-    given: RoundInput, admitted: Sequence[Candidate], usual: Usual
+    given: RoundInput, admitted: Sequence[Candidate], usual: Usual, leeway: Leeway = NO_LEEWAY
 ) -> tuple[Mapping[int, int], Aggregation]:
     """Return the Q16 weights of the admitted updates with influence by index, and the rule with its f."""
     influence = usual.influence
     voters = [c for c in admitted if influence[c.index]]
     rule = Rule.MEAN if given.is_pair(voters) else Rule(given.config.aggregation.rule)
     voters.sort(key=lambda c: order_key(given.evidence.opened_at, c.index))
-    clips = [clipping(given, c, usual) for c in voters]
+    clips = [clipping(given, c, usual, leeway) for c in voters]
     if rule in BY_COORDINATE:
         most = max(influence[c.index] for c in voters)
         found = [
@@ -79,9 +115,11 @@ def weighed(
         hostile = _tolerated(rule, sum(weight > 0 for weight in found))
     else:
         hostile = _tolerated(rule, len(voters))
-        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, clips, hostile)
-        shares = [part * _earned(given, c, usual) for c, part in zip(voters, parts, strict=True)]
+        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, clips, hostile, leeway)
+        shares = _shares(given, voters, parts, usual, leeway)
         found = [share * clip // max(1, sum(shares)) for share, clip in zip(shares, clips, strict=True)]
+        if leeway.spared is not None and rule in _SPARING:
+            found = _with_spared(given, voters, found, usual, leeway)
     return {c.index: weight for c, weight in zip(voters, found, strict=True)}, Aggregation(str(rule), hostile)
 
 
@@ -90,18 +128,52 @@ def _tolerated(rule: Rule, n: int) -> int:
 
 
 def _parts(
-    given: RoundInput, voters: Sequence[Candidate], clips: Sequence[int], hostile: int
+    given: RoundInput, voters: Sequence[Candidate], clips: Sequence[int], hostile: int, leeway: Leeway
 ) -> Sequence[int]:
-    """Return the part that the rule gives to each clipped update; ties go by their order."""
+    """Return the part that the rule gives to each clipped update over its room; ties go by their order."""
     rule = Rule(given.config.aggregation.rule)
     products = gram(read_network_basis(given.config.basis), [vector_of(c) for c in voters], given.shard)
+    factors = [(c.index, clip * ONE // leeway.room(c.index)) for c, clip in zip(voters, clips, strict=True)]
     clipped = [
-        [product * ours * theirs for product, theirs in zip(row, clips, strict=True)]
-        for row, ours in zip(products, clips, strict=True)
+        [
+            (product - leeway.statistics.product(own, other)) * ours * theirs
+            for product, (other, theirs) in zip(row, factors, strict=True)
+        ]
+        for row, (own, ours) in zip(products, factors, strict=True)
     ]
     return rule_weights(rule, clipped, hostile, range(len(voters)))
 
 
-def _earned(given: RoundInput, candidate: Candidate, usual: Usual) -> int:
-    samples = min(vector_of(candidate).n_samples * ONE, given.config.gates.sample_cap * usual.samples)
-    return samples * discounted(given, usual.influence[candidate.index], candidate.staleness)
+def _shares(
+    given: RoundInput, voters: Sequence[Candidate], parts: Sequence[int], usual: Usual, leeway: Leeway
+) -> list[int]:
+    """Return each update's share; what an agreed size adds to it ends at a third of all."""
+
+    def under(allowed: Leeway) -> list[int]:
+        return [
+            part
+            * counted_examples(given, c, usual, allowed)
+            * discounted(given, usual.influence[c.index], c.staleness)
+            for c, part in zip(voters, parts, strict=True)
+        ]
+
+    full = under(leeway)
+    if len(voters) <= PAIR:
+        return full
+    rest = sorted(full)[:-1]
+    most = min(sum(rest) // 2, sum(rest[:-1]))  # the second keeps two giants to two thirds
+    return [max(capped, min(share, most)) for capped, share in zip(under(NO_LEEWAY), full, strict=True)]
+
+
+def _with_spared(
+    given: RoundInput, voters: Sequence[Candidate], weights: Sequence[int], usual: Usual, leeway: Leeway
+) -> list[int]:
+    """Return the weights with that of the spared update raised, and the others lowered in proportion."""
+    at, spared = next((at, c) for at, c in enumerate(voters) if c.index == leeway.spared)
+    shares = _shares(given, voters, [1] * len(voters), usual, leeway)
+    plain = shares[at] * leeway.statistics.clipping(spared.index, usual.influence, ONE) // max(1, sum(shares))
+    raised = min(plain, ratio_cap(isqrt(spared.square), LONGEST_PULL, usual.norm))
+    if raised <= weights[at]:
+        return [*weights]
+    lowered = [weight * (ONE - raised) // (ONE - weights[at]) for weight in weights]
+    return [*lowered[:at], raised, *lowered[at + 1 :]]

@@ -32,6 +32,7 @@ NETWORK_GATES: Final = replace(
     stale_rounds=8,
     stale_discount=7 * ONE // 8,
     copy_memory=8,
+    step_memory=8,
     norm_bound=ONE << 20,
     outlier_factor=4 * ONE,
     score_floor=-63 * ONE // 64,

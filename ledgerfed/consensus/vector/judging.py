@@ -1,0 +1,98 @@
+"""The gates V7 and V8 of the scheme `vector`.
+
+An honest update often makes another member's loss worse, since their data differ. So a bad score alone
+rejects next to nothing. Rules:
+- V7 rejects an update that is reversed (`consensus.vector.direction`);
+- V7 also rejects one that is longer than `trace_cap` times the usual norm and its room, if its cosine with
+  the model's progress is below BACKWARDS while the usual one is above FORWARDS (`consensus.vector.course`).
+  It may have reversed its few large values, and kept the signs of the rest;
+- validators **find an update below** a score if more than f of them say so, and so does the median of the
+  scores that count, where there is one. So f liars reject nothing, even if an honest validator is away;
+- V8 rejects an update that they find below `score_floor`;
+- V8 rejects one that they find below minus `regret_limit` if it is also long: `outlier_factor` times the
+  usual norm and its room, or half that if it goes against the model's progress. Without `step_memory`, the
+  claimed examples over the usual number stand for the room;
+- an update with too few scores is admitted: validators whose clients fail cost nobody else a round. V7, the
+  clipping and the rule need no scores;
+- V7 and V8 reject neither update of a pair (`RoundInput.is_pair`): unlike members pull against each other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from math import isqrt
+from typing import Final
+
+from ledgerfed.consensus.collusion import scores_of
+from ledgerfed.consensus.round_input import Candidate, RoundInput, measured
+from ledgerfed.consensus.scores import ScorerWeights, counted_scores
+from ledgerfed.consensus.vector.course import Bearing
+from ledgerfed.consensus.vector.direction import Direction, directions
+from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.sizes import room
+from ledgerfed.consensus.vector.weights import Usual
+from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.quorum import one_honest
+from ledgerfed.protocol.score import ONE, lower_median, weighted_median
+
+AGAINST_PROGRESS: Final = -ONE // 8
+"""Below this share of agreement, an update goes against the model's progress."""
+BACKWARDS: Final = -ONE // 4
+FORWARDS: Final = ONE // 16
+
+
+def judged(
+    given: RoundInput,
+    passed: Sequence[Candidate],
+    usual: Usual,
+    bearings: Mapping[int, Bearing],
+    scorer_weights: ScorerWeights,
+) -> dict[int, Verdict]:
+    """Return the verdicts on the updates that passed the gates V1-V6, by index and without weights."""
+    found = dict(directions(given, passed, usual.influence))
+    usual_cosine = weighted_median([bearings[i].cosine for i in usual.influence], [*usual.influence.values()])
+    for c in passed:
+        longest = given.config.gates.trace_cap * room(given, c, usual.samples) * usual.norm >> 32
+        goes_backwards = bearings[c.index].cosine < BACKWARDS and usual_cosine > FORWARDS
+        if goes_backwards and isqrt(c.square) > longest:
+            found[c.index] = replace(found[c.index], is_reversed=True)
+    return {c.index: _judge(given, c, usual, found[c.index], scorer_weights) for c in passed}
+
+
+def _judge(
+    given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
+) -> Verdict:
+    gates = given.config.gates
+    heard = counted_scores(given, scorer_weights, candidate.index)
+    limit = _norm_limit(given, candidate, usual)
+    if direction.progress < AGAINST_PROGRESS:
+        limit //= 2
+    measures = dict(candidate.measures) | {
+        "lead": direction.lead,
+        "norm_limit": limit,
+        "progress": direction.progress,
+    }
+    score = lower_median(heard) if heard else None
+    verdict = Verdict(candidate.index, Reason.ADMITTED, score, measures=measured(measures), heard=heard)
+    if given.is_pair(usual.influence):
+        return verdict
+    if direction.is_reversed:
+        return replace(verdict, reason=Reason.REVERSED)
+    is_long = isqrt(candidate.square) > limit
+    floor = max(gates.score_floor, -gates.regret_limit) if is_long else gates.score_floor
+    return replace(verdict, reason=Reason.LOW_SCORE) if _is_below(given, verdict, floor) else verdict
+
+
+def _norm_limit(given: RoundInput, candidate: Candidate, usual: Usual) -> int:
+    gates = given.config.gates
+    if gates.step_memory:
+        return gates.outlier_factor * usual.norm * room(given, candidate, usual.samples) >> 32
+    claimed = max(usual.samples, vector_of(candidate).n_samples)
+    return gates.outlier_factor * usual.norm * claimed // (usual.samples * ONE)
+
+
+def _is_below(given: RoundInput, verdict: Verdict, floor: int) -> bool:
+    say_so = (index for index, score in scores_of(given, verdict.index).items() if score < floor)
+    is_vouched_for = one_honest(given.config.committee).is_met(say_so)
+    return is_vouched_for and (verdict.score is None or verdict.score < floor)
