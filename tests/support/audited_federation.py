@@ -15,7 +15,7 @@ from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.manifest import Outcome
+from ledgerfed.protocol.manifest import Manifest, Outcome
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.score import ONE
@@ -117,7 +117,9 @@ class Walk(SimulatedFederation):
         held = {opening.update_hash: self.blobs[opening.update_hash] for opening in said.openings}
         models = [now.genesis.model, *(done.model for done in now.certified)]
         given = (said.model, said.reputations, evidence, held, past, now.faulted, tuple(models[-2::-1]))
-        return decide(RoundInput(self.decides_by or said.config, *given, shard=self.blobs.__getitem__))
+        last = Manifest.from_bytes(self.blobs[now.certified[-1].manifest]) if now.certified else None
+        rules = self.decides_by or said.config
+        return decide(RoundInput(rules, *given, last=last, shard=self.blobs.__getitem__))
 
     @staticmethod
     def _after(state: FederationState, event: LedgerEvent) -> FederationState:
