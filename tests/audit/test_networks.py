@@ -80,7 +80,7 @@ def failure(report):
 def test_every_model_is_computed_again_from_a_bundle_that_has_only_the_first(walk, history, report):
     last = walk.standing.model
     assert report.passed
-    assert report.steps[10].found == "3 decisions under rules 6 with every shard of their models, bit for bit"
+    assert report.steps[10].found == "3 decisions under rules 7 with every shard of their models, bit for bit"
     assert not {*last.shards} & {*history.shards, *history.blobs}
     assert report.weights.shards == {digest: walk.blobs[digest] for digest in last.shards}
 
@@ -115,7 +115,7 @@ def test_both_verifiers_saturate_a_float16_tensor(verify):
     weights = verify(walk.history()).weights
     first, last = (
         decode_shard(weights.read(d), len(s))
-        for d, s in zip(weights.model.shards, walk.basis.spans, strict=True)
+        for d, s in zip(weights.model.shards[:2], walk.basis.spans, strict=True)
     )
     assert abs(first).max() > abs(last[-5:]).max() == 65504 << 20
 
