@@ -241,6 +241,8 @@ class _Running:
         """Stop producing, then serving, then the store."""
         if self.producer is not None:
             self.producer.stop()
+        with self.chain.lock:
+            self.chain.watches.end()
         for server in self.servers:
             server.close()
         self.chain.close()

@@ -152,6 +152,7 @@ class Watches:
         self._journal = AcceptedJournal()
         self._watches: WeakSet[Watch] = WeakSet()
         self._wakers: set[Callable[[], None]] = set()
+        self.have_ended = False
 
     @property
     def count(self) -> int:
@@ -182,6 +183,11 @@ class Watches:
         """The chain has a new head."""
         for waker in tuple(self._wakers):
             waker()
+
+    def end(self) -> None:
+        """The chain's servers are about to stop: whoever keeps a request open for news should end it."""
+        self.have_ended = True
+        self.extended()
 
     def reverting(self, number: int) -> None:
         """The chain is about to forget every block after `number`."""

@@ -2,7 +2,8 @@
 
 A guarded chain holds something that others must not move: whoever is not a program on its own machine may
 only read and send signed transactions, and no web page may ask it. A closed chain treats the programs of its
-own machine so too, and a read-only one takes no transaction either.
+own machine so too, and a read-only one takes no transaction either. In place of websockets they have a
+stream of new blocks (`block_stream`).
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Route, WebSocketRoute
 
+from chain_devnet.block_stream import BlockStream
 from chain_devnet.chain import Chain
 from chain_devnet.rpc.dispatch import (
     FOR_READERS,
@@ -64,7 +66,8 @@ def build_app(
         return Response(reply, media_type="application/json")
 
     if guarded:
-        return Starlette(routes=[Route("/", post, methods=["POST"])])
+        blocks = Route("/blocks", BlockStream(chain).serve)
+        return Starlette(routes=[Route("/", post, methods=["POST"]), blocks])
     cors = Middleware(CORSMiddleware, allow_origins=["*"], allow_methods=["POST"], allow_headers=["*"])
     routes = [
         Route("/", post, methods=["POST"]),

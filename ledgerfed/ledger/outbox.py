@@ -22,6 +22,7 @@ Rules:
 from __future__ import annotations
 
 import logging
+import threading
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -59,6 +60,8 @@ from ledgerfed.protocol.hashing import keccak, to_hex
 
 RECEIPT_TIMEOUT = 60.0
 POLL_INTERVAL = 0.05
+BLOCK_WAIT = 1.0
+"""The longest wait for the news of a block."""
 _OF_EPOCHS = (TransactionKind.PROPOSE, TransactionKind.PROPOSE_BY_QUORUM, TransactionKind.OPEN_EPOCH)
 _OF_A_HISTORY = (
     TransactionKind.SEAL,
@@ -99,6 +102,7 @@ class Outbox:
         self._sleep = sleep
         self._clock = clock
         self._waiting_since: dict[bytes, int] = {}
+        self._tended_in = 0
 
     def send(
         self,
@@ -188,6 +192,7 @@ class Outbox:
     def _tend(self, signer: Signer, entry: OutboxEntry) -> OutboxEntry:
         """Once a block, raise a waiting transaction's fees or cancel it, if that is necessary."""
         head, since = block_number(self._rpc), self._waiting_since
+        self._tended_in = head
         begun = since.setdefault(_known(entry.tx_hash), head)
         if head == begun:
             return entry
@@ -295,10 +300,18 @@ class Outbox:
                     f"{_named(entry)} is not mined after {self._receipt_timeout:g} s (transaction "
                     f"0x{_known(entry.tx_hash).hex()}); call again to go on waiting"
                 )
-            self._sleep(poll_pause(waited, self._poll_interval))
+            self._await_block(poll_pause(waited, self._poll_interval))
         for version in _versions(entry):
             self._waiting_since.pop(version, None)
         return _outcome(entry)
+
+    def _await_block(self, pause: float) -> None:
+        """Wait for a block after the one that `_tend` saw; for `pause` if the connection cannot tell."""
+        came = threading.Event()
+        if self._rpc.watch(self._tended_in, self._tended_in + 1, came.set):
+            came.wait(BLOCK_WAIT)
+            pause = 0.0
+        self._sleep(pause)
 
     def _look(self, signer: Signer, entry: OutboxEntry) -> OutboxEntry:
         """Read an entry again, which another thread of the same sender may have changed, and update it."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import fields
 from functools import partial
 from itertools import groupby
@@ -132,6 +132,10 @@ class LedgerReader:
     def kept_blocks(self) -> int:
         """That of its `JsonRpc`."""
         return self._rpc.kept_blocks
+
+    def watch(self, seen: int, due: int, wake: Callable[[], None]) -> bool:
+        """Do as its `JsonRpc`."""
+        return self._rpc.watch(seen, due, wake)
 
     def head(self) -> BlockHeader:
         """Return the header of the newest block."""

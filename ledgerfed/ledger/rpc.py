@@ -101,6 +101,14 @@ class JsonRpc:
         responses = self._connected().batch(list(calls))
         return [_result(method, response) for (method, _), response in zip(calls, responses, strict=True)]
 
+    def watch(self, seen: int, due: int, wake: Callable[[], None]) -> bool:
+        """Call `wake` once: at block `due`, or at an earlier one after block `seen` that has transactions.
+
+        Return False if this connection cannot tell, so that the caller must poll.
+        """
+        del seen, due, wake
+        return False
+
     def _connected(self) -> Connection:
         with self._connecting:
             if self._connection is None:

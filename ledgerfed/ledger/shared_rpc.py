@@ -2,6 +2,7 @@
 
 Rules:
 - the head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come;
+- while a `BlockFeed` is live, the head is the last block that it has brought, and costs no call;
 - the blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow link
   would never catch up;
 - a block is told from memory only if a recent head descends from it, so a reorganisation shows soon;
@@ -16,11 +17,12 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from math import inf
 from typing import Any, Final
 
+from ledgerfed.ledger.block_feed import BlockFeed
 from ledgerfed.ledger.rpc import JsonRpc, quantity
 
 FRESH_SECONDS, RECENT_SECONDS = 0.1, 2.0
@@ -28,16 +30,25 @@ FRESH_SECONDS, RECENT_SECONDS = 0.1, 2.0
 WAIT_SECONDS: Final = 2.0
 KEPT_BLOCKS: Final = 64
 _BY_NUMBER, _RECEIPT = "eth_getBlockByNumber", "eth_getTransactionReceipt"
+_RAW: Final = "debug_getRawBlock"
 _Block = dict[str, Any]
 
 
 class SharedRpc(JsonRpc):
-    """A `JsonRpc` that remembers the newest blocks; for any number of threads."""
+    """A `JsonRpc` that remembers the newest blocks; for any number of threads.
+
+    A chain that `may_feed`, as an embedded one, is asked for a `BlockFeed` when somebody watches.
+    """
 
     kept_blocks = KEPT_BLOCKS
 
-    def __init__(self, url: str, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self, url: str, clock: Callable[[], float] = time.monotonic, *, may_feed: bool = False
+    ) -> None:
         super().__init__(url)
+        self._feed = BlockFeed(url, self._take, clock) if may_feed else None
+        self._fed: _Block | None = None
+        self._mined_in = 0
         self._clock, self._asking, self._keeping = clock, threading.Lock(), threading.Lock()
         self._head: tuple[float, _Block | None] = -inf, None
         self._mined_at = -inf
@@ -48,13 +59,41 @@ class SharedRpc(JsonRpc):
             return self._latest(FRESH_SECONDS)
         if method == _BY_NUMBER and params[1:] == (False,) and str(params[0]).startswith("0x"):
             return self._ancestor(quantity(str(params[0]))) or super().call(method, *params)
+        if method == "eth_blockNumber" and (fed := self._fed_head()) is not None:
+            return fed["number"]
         result = super().call(method, *params)
         if method == _RECEIPT and result is not None:
             self._mined_at = self._clock()
+            if self._feed is not None:
+                self._mined_in = max(self._mined_in, quantity(result["blockNumber"]))
         return result
 
+    def batch(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
+        """Raw blocks that the feed has brought cost no call."""
+        head = self._fed_head()
+        if head is not None and all(method == _RAW for method, _ in calls):
+            numbers = [quantity(str(params[0])) for _, params in calls]
+            blocks = [self._down_to(number, head) for number in numbers]
+            if [_number(block) for block in blocks if "raw" in block] == numbers:
+                return [block["raw"] for block in blocks]
+        return super().batch(calls)
+
+    def watch(self, seen: int, due: int, wake: Callable[[], None]) -> bool:
+        return self._feed is not None and self._feed.watch(seen, due, wake)
+
+    def _take(self, block: _Block) -> None:
+        self._keep(block)
+        self._fed = block
+
+    def _fed_head(self) -> _Block | None:
+        """Return the head if the feed knows it; a receipt may have overtaken the feed."""
+        head = self._fed if self._feed is not None and self._feed.is_live else None
+        return head if head is not None and _number(head) >= self._mined_in else None
+
     def _latest(self, age: float) -> _Block | None:
-        """Return a head that was asked for less than `age` seconds ago."""
+        """Return a head that was asked for less than `age` seconds ago, or that the feed knows."""
+        if (fed := self._fed_head()) is not None:
+            return fed
         since = max(self._clock() - age, self._mined_at)
         if self._head[0] <= since:
             with self._one_at_a_time():

@@ -25,6 +25,7 @@ ASIDE: Final = "aside "
 MAX_MESSAGE_BYTES: Final = 1 << 24
 MAX_WAITING: Final = 256
 """The most messages that wait to be sent, and the most unread ones per sender."""
+RECENT: Final = 256
 Item = TypeVar("Item")
 
 
@@ -67,7 +68,8 @@ class Newest(deque[tuple[int, Item]], Generic[Item]):
 class Inbox:
     """The unread messages of one peer, with a limit per sender, so that nobody can displace another's.
 
-    Safe to use from several threads. `arrived` is set when a message comes.
+    Safe to use from several threads. `arrived` is set when a message comes; if `repeats_wait`, not for one
+    that repeats one of the last RECENT.
     """
 
     def __init__(self, max_messages: int = MAX_WAITING, max_bytes: int = MAX_MESSAGE_BYTES) -> None:
@@ -75,6 +77,8 @@ class Inbox:
         self._bounds, self._numbers = (max_messages, max_bytes), count()
         self._lock = threading.Lock()
         self._topics: set[str] = set()
+        self.repeats_wait = False
+        self._recent: deque[int] = deque(maxlen=RECENT)
         self._senders: defaultdict[int, Newest[tuple[int, Message]]] = defaultdict(Newest)
 
     def subscribe(self, topic: str) -> None:
@@ -88,15 +92,22 @@ class Inbox:
         with self._lock:
             numbered = next(self._numbers), message
             self._senders[message.sender].keep(len(message.data), numbered, *self._bounds)
-        self.arrived.set()
+            is_repeat = (mark := hash(message)) in self._recent
+            if not is_repeat:
+                self._recent.append(mark)
+        if not (is_repeat and self.repeats_wait):
+            self.arrived.set()
 
     def take(self, topic: str) -> list[Message]:
         """Return and delete the messages of a topic, in the order of arrival."""
         with self._lock:
-            unread = sorted(item for waiting in self._senders.values() for _, item in waiting)
-            for sender, waiting in self._senders.items():
-                self._senders[sender] = Newest(item for item in waiting if item[1][1].topic != topic)
-        return [message for _, message in unread if message.topic == topic]
+            unread = [
+                one for waiting in self._senders.values() for _, one in waiting if one[1].topic == topic
+            ]
+            for sender in {message.sender for _, message in unread}:
+                others = (item for item in self._senders[sender] if item[1][1].topic != topic)
+                self._senders[sender] = Newest(others)
+        return [message for _, message in sorted(unread)]
 
     def has_from(self, sender: int) -> bool:
         return any(not item[1][1].topic.startswith(ASIDE) for item in self._senders.get(sender, ()))
@@ -136,6 +147,10 @@ class InProcessTransport:
     def wake(self, peer: int) -> None:
         """End the peer's wait for messages, as if one had come."""
         self._inboxes[peer].arrived.set()
+
+    def let_repeats_wait(self, peer: int, *, wait: bool) -> None:
+        """Say whether the peer reads its messages soon anyway, so that a repeated one need not wake it."""
+        self._inboxes[peer].repeats_wait = wait
 
     def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
         """Return those of the `members` that are next to `own` in its topology; here, all others."""

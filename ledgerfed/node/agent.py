@@ -126,6 +126,16 @@ class NodeAgent:
             node.reporter.note("wait", str(error))
         return before != (node.chain.view.transcript, node.reporter.actions_taken)
 
+    def only_awaits_end(self) -> bool:
+        """Return whether a window to object is open, and the node has found nothing to object to.
+
+        Then an empty block before the window's end gives it nothing to do.
+        """
+        view = self.view
+        is_open = view.phase is not Phase.SCORED and view.block < view.end
+        is_left_out = view.phase is Phase.SEALED and not self._trainer.is_included()
+        return is_open and not is_left_out and self._challenger.is_content()
+
     def under_way(self) -> dict[str, object]:
         """Return the current round, its phase, whose parts in it have come, and why this node sits out."""
         view = self.view

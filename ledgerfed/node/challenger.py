@@ -90,6 +90,13 @@ class Challenger:
                 self._send(culprit, proof)
                 return
 
+    def is_content(self) -> bool:
+        """Return whether the node has checked a certificate that may still fall, and holds no new proof."""
+        view = self._chain.view
+        has_proof = any(culprit not in view.convicted for culprit, _ in self._proofs())
+        is_contestable = view.contestable(self._chain.head + 1) is not None
+        return not has_proof and not (is_contestable and self._checked != view.certified[-1].manifest)
+
     def _send(self, culprit: int, proof: Challenge) -> None:
         name = f"challenge {proof.fault.name.lower().replace('_', ' ')}"
         try:
@@ -122,8 +129,9 @@ class Challenger:
 
     def _two_certificates(self) -> Iterator[tuple[int, Challenge]]:
         view = self._chain.view
-        outcomes = self._validator.decided() if view.phase is Phase.SCORED else {}
-        for signer, signed in self._inbox.notebook.certificates.items():
+        doubled = {signer: its for signer, its in self._inbox.notebook.certificates.items() if len(its) > 1}
+        outcomes = self._validator.decided() if doubled and view.phase is Phase.SCORED else {}
+        for signer, signed in doubled.items():
             known = [subject for subject in sorted(signed) if subject in outcomes]
             if len(known) > 1:
                 first, second = known[:2]

@@ -3,11 +3,21 @@
 from __future__ import annotations
 
 import threading
+from functools import lru_cache
+from typing import Final
 
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import Notebook
 from ledgerfed.node.privacy import mode_of
 from ledgerfed.protocol.evidence import RoundEvidence
+
+SMALL_BYTES: Final = 4096
+_read_small: Final = lru_cache(maxsize=128)(RoundEvidence.from_bytes)
+
+
+def read_evidence(data: bytes) -> RoundEvidence:
+    """Return `RoundEvidence.from_bytes`; small fragments are kept, since steps and peers repeat them."""
+    return _read_small(data) if len(data) <= SMALL_BYTES else RoundEvidence.from_bytes(data)
 
 
 class Inbox:

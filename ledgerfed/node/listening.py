@@ -9,10 +9,9 @@ from typing import TYPE_CHECKING
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.fetching import Fetcher
-from ledgerfed.node.inbox import Inbox
+from ledgerfed.node.inbox import Inbox, read_evidence
 from ledgerfed.node.messages import EVIDENCE, HELD, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE, TOPICS, Statement
 from ledgerfed.node.publishing import Publisher
-from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.transcript import Phase
 
@@ -83,7 +82,7 @@ class Listener:
             answer = self._fetcher.ask(peer, HELD, chain.view.opened_at, self._inbox.max_evidence_bytes())
             if answer:
                 with suppress(InvalidValueError):
-                    self._inbox.notebook.merge(RoundEvidence.from_bytes(answer), peer)
+                    self._inbox.notebook.merge(read_evidence(answer), peer)
 
     def serve_held(self, _sender: int, opened_at: bytes) -> bytes:
         """Return this node's evidence of the round; nothing before the leaves are sealed."""
@@ -93,7 +92,7 @@ class Listener:
         return evidence.to_bytes() if here else b""  # encoding takes long: the node goes on meanwhile
 
     def _take_evidence(self, message: Message) -> None:
-        fragment = RoundEvidence.from_bytes(message.data)
+        fragment = read_evidence(message.data)
         self._inbox.notebook.merge(fragment, message.sender)
         if self._inbox.last_notebook is not None:
             self._inbox.last_notebook.merge(fragment, message.sender)
@@ -108,7 +107,7 @@ class Listener:
 
     def _take_proposal(self, message: Message) -> None:
         chain = self._chain
-        proposal = RoundEvidence.from_bytes(message.data)
+        proposal = read_evidence(message.data)
         self._inbox.notebook.merge(proposal, message.sender)
         if message.sender in chain.view.active_validators and proposal.opened_at == chain.view.opened_at:
             self._inbox.proposals[message.sender] = keccak(message.data), proposal

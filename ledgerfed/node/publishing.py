@@ -48,6 +48,7 @@ class Publisher:
         first = key not in self._published
         self.put_off(key)
         self._reporter.actions_taken += 1
+        self._reporter.repeats += not first
         self._transport.publish(topic, self._chain.index, data)
         return first
 

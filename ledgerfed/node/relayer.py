@@ -19,7 +19,7 @@ from ledgerfed.consensus.history import held_indices
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED, Notebook
-from ledgerfed.node.inbox import Inbox
+from ledgerfed.node.inbox import Inbox, read_evidence
 from ledgerfed.node.listening import Listener
 from ledgerfed.node.messages import RECEIPT, Statement
 from ledgerfed.node.privacy import mode_of
@@ -30,7 +30,6 @@ from ledgerfed.node.timing import Timing
 from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
-from ledgerfed.protocol.manifest import certified_transcript
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
@@ -137,7 +136,7 @@ class Relayer:
             return
         if not self._are_all_in({leaf.index for leaf in leaves}, is_patient=patient):
             return
-        fragment = RoundEvidence.from_bytes(self._signing.remembered(SEAL, view.opened_at, self._all_leaves))
+        fragment = read_evidence(self._signing.remembered(SEAL, view.opened_at, self._all_leaves))
         self._show(SEAL, view.opened_at, "sealed set")
         self._reporter.sent("seal", self._seal(fragment))
 
@@ -188,7 +187,7 @@ class Relayer:
             return
         if self._awaits_scores(committed):
             return
-        fragment = RoundEvidence.from_bytes(
+        fragment = read_evidence(
             self._signing.remembered(ANCHOR, view.sealed_transcript, anchorable.to_bytes)
         )
         self._show(ANCHOR, view.sealed_transcript, "anchored set")
@@ -228,7 +227,7 @@ class Relayer:
             return
         fragment = self._inbox.notebook.fragment(leaves=(leaf,)).to_bytes()
         kept = self._signing.remembered(acknowledged(leaf.index), view.opened_at, lambda: fragment)
-        leaf = RoundEvidence.from_bytes(kept).leaves[0]
+        leaf = read_evidence(kept).leaves[0]
         receipt = self._signing.signed(
             Statement(view.round, self._chain.index, leaf.index, leaf.leaf, UNSIGNED)
         )
@@ -245,7 +244,7 @@ class Relayer:
         for index in range(len(self._chain.view.members)):
             data = self._signing.recalled(acknowledged(index), self._chain.view.opened_at)
             if data is not None:
-                yield RoundEvidence.from_bytes(data).leaves[0]
+                yield read_evidence(data).leaves[0]
 
     def _would_break_a_receipt(self) -> bool:
         """Return whether an acknowledged leaf's signature has expired, as it can after a change of branch."""
@@ -254,7 +253,7 @@ class Relayer:
     def _show(self, step: str, about: bytes, key: str) -> None:
         data = self._signing.recalled(step, about)
         if data is not None and self._publisher.is_due(key):
-            self._publisher.publish_evidence(key, RoundEvidence.from_bytes(data))
+            self._publisher.publish_evidence(key, read_evidence(data))
 
     def _propose(self) -> None:
         """Propose the evidence that this member has certified, else all that it has."""
@@ -283,7 +282,7 @@ class Relayer:
         outcome = self._validator.outcome
         if outcome is None:
             return
-        signatures = self._inbox.notebook.signatures(certified_transcript(outcome, view.transcript))
+        signatures = self._inbox.notebook.signatures(self._validator.transcript_after(outcome))
         if not quorum(view.committee).is_met(signatures):
             return
         chosen = b"".join(list(signatures.values())[: self._chain.config.quorum])

@@ -43,6 +43,7 @@ class Progress:
 class Reporter:
     """Passes each step of a node to `on_progress`; `actions_taken` counts `reports` and published messages.
 
+    `repeats` are those of the messages that were published before.
     `hindrances` has what keeps the node from sending updates now, each with its first round and the reason.
     Whoever finds one gone calls `unhindered`; SIT_OUT lasts until the node has committed again.
     """
@@ -50,7 +51,7 @@ class Reporter:
     def __init__(self, chain: ChainView, on_progress: Callable[[Progress], None]) -> None:
         self._chain = chain
         self._on_progress = on_progress
-        self.actions_taken = self.reports = 0
+        self.actions_taken = self.reports = self.repeats = 0
         self.hindrances: dict[str, tuple[int, str]] = {}
         self._noted: dict[tuple[str, str], object] = {}
         self._queued: deque[tuple[str, str]] = deque()

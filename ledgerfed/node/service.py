@@ -54,7 +54,8 @@ class NodeService:
 
     `wait` returns when a message arrives, or after so many seconds. `looks` says when to read the chain;
     without it, every `poll_seconds`. After each read, `on_members` is called with the members' addresses,
-    then `on_look`. `on_failure` gets each error that is waited out; the `fatal` ones are raised instead.
+    then `on_look`, which may wait a tick within a block.
+    `on_failure` gets each error that is waited out; the `fatal` ones are raised instead.
     `on_certified` is called with each certified round once its documents are here, oldest first; again after
     a restart only if the node died during the call. `moved` is as in `KeptShards`.
     """
@@ -75,6 +76,8 @@ class NodeService:
     _failures: int = 0
     moved: Callable[[], bytes] = lambda: EMPTY
     _looked_back_in: int = -1
+    _called: tuple[int, float] = (-1, 0.0)
+    _owes_call: bool = False
 
     @cached_property
     def _shards(self) -> KeptShards:
@@ -94,6 +97,8 @@ class NodeService:
             self._keep_documents()
             over = last_round is not None and (self.agent.view.round > last_round or self.agent.is_finished())
             if over and not self._missing() and not self.agent.has_more_to_tell():
+                if self._owes_call:
+                    self._guarded(self._call)
                 return
             if not busy:
                 self._rest()
@@ -104,16 +109,24 @@ class NodeService:
             self.wait(self.poll_seconds)
             return
         self.looks.looked()
-        called = self.clock()
         tick, between = (
             (RESTING_TICK, RESTING_LOOK) if self.looks.is_resting else (TICK_SECONDS, self.poll_seconds)
         )
         while not self._failures and not self.stop.is_set() and (pause := self.looks.pause()):
             if self.wait(min(pause, tick)):
                 return
-            if self.clock() - called >= between:
-                called = self.clock()
-                self._guarded(self.on_look)
+            if self._owes_call or self.clock() - self._called[1] >= between:
+                self._guarded(self._call)
+
+    def _call(self) -> None:
+        self._called, self._owes_call = (self.agent.view.block, self.clock()), False
+        self.on_look()
+
+    def _may_put_off_call(self) -> bool:
+        """Return whether `on_look` can wait a tick: a round's messages cause many steps within a block."""
+        block, moment = self._called
+        is_recent = block == self.agent.view.block and self.clock() - moment < TICK_SECONDS
+        return is_recent and self.looks is not None and self.looks.is_watching
 
     def _has_read_chain(self) -> bool:
         """Read the chain for the first time; errors other than silence end the node at its start."""
@@ -135,14 +148,22 @@ class NodeService:
 
     def _step(self, last_round: int | None) -> bool:
         def step() -> bool:
-            busy = self.agent.step(last_round)
+            before = self._progress()
+            busy = self.agent.step(last_round) and self._progress() != before
             self.on_members(self.agent.witnesses.members())
-            self.on_look()
+            self._owes_call = self._may_put_off_call()
+            if not self._owes_call:
+                self._call()
             self._failures = 0
             self._watch_blocks()
             return busy
 
         return bool(self._guarded(step))
+
+    def _progress(self) -> tuple[bytes, int]:
+        """Return what changes with each step that may allow a further one at once; a repeat does not."""
+        reporter = self.agent.node.reporter
+        return self.agent.view.transcript, reporter.actions_taken - reporter.repeats
 
     def _guarded(self, work: Callable[[], object]) -> object:
         """Return what `work` returns; None once a failure that may pass has been waited out."""

@@ -13,7 +13,7 @@ from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
-from ledgerfed.node.inbox import Inbox
+from ledgerfed.node.inbox import Inbox, read_evidence
 from ledgerfed.node.messages import PAYLOAD
 from ledgerfed.node.publishing import LEAF, Publisher
 from ledgerfed.node.reporting import Reporter
@@ -108,7 +108,7 @@ class Trainer:
         if self._sat_out == (opened_at, occasion):
             return
         try:
-            fragment = RoundEvidence.from_bytes(self._signing.remembered(COMMIT, opened_at, self._commit))
+            fragment = read_evidence(self._signing.remembered(COMMIT, opened_at, self._commit))
         except (FitError, InvalidValueError) as error:  # no fit, or one that the gates would refuse
             self._sat_out = opened_at, occasion
             if self._told != (opened_at, str(error)):
@@ -160,6 +160,11 @@ class Trainer:
         if draft is not None:  # everybody needs the payload: each member would otherwise send n requests
             self._publisher.publish_with_backoff(PAYLOAD, "payload", draft[_BOUND.size :])
         self._statements.show(opening)
+
+    def is_included(self) -> bool:
+        """Return whether the node knows that the ledger holds its leaf of this round, or has made none."""
+        mine = self._committed()
+        return mine is None or self._on_ledger() == mine.leaves[0].leaf
 
     def _on_ledger(self) -> bytes | None:
         """Return this node's sealed or forced leaf, None if it knows of none."""
@@ -234,7 +239,7 @@ class Trainer:
     def _committed(self) -> RoundEvidence | None:
         """Return this node's leaf and opening of this round from the journal; None if there is none."""
         data = self._signing.recalled(COMMIT, self._chain.view.opened_at)
-        return RoundEvidence.from_bytes(data) if data is not None else None
+        return read_evidence(data) if data is not None else None
 
 
 keep_released(__name__)

@@ -30,7 +30,7 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
 from ledgerfed.node.fetching import Fetcher
-from ledgerfed.node.inbox import Inbox
+from ledgerfed.node.inbox import Inbox, read_evidence
 from ledgerfed.node.messages import SIGNATURE, Statement
 from ledgerfed.node.privacy import mode_of
 from ledgerfed.node.publishing import Publisher
@@ -86,6 +86,7 @@ class Validator:
         self._decided: dict[bytes, Outcome | None] = {}
         self._judged: dict[int, set[bytes]] = {}
         self._certified: Outcome | None = None
+        self._after: tuple[Outcome, bytes, bytes] | None = None
         self._heard_in_time: frozenset[int] = frozenset()
 
     @classmethod
@@ -112,7 +113,14 @@ class Validator:
     def certified_evidence(self) -> RoundEvidence | None:
         """Return the evidence behind this validator's certificate from the journal, or None."""
         data = self._signing.recalled(CERTIFICATE, self._chain.view.transcript)
-        return RoundEvidence.from_bytes(data) if data is not None else None
+        return read_evidence(data) if data is not None else None
+
+    def transcript_after(self, outcome: Outcome) -> bytes:
+        """Return the transcript to which an outcome leads from the present one; each step asks again."""
+        now = self._chain.view.transcript
+        if self._after is None or self._after[0] is not outcome or self._after[1] != now:
+            self._after = outcome, now, certified_transcript(outcome, now)
+        return self._after[2]
 
     def decided(self) -> dict[bytes, Outcome]:
         """Return the outcomes of the proposals judged so far, by the transcript that each leads to."""
@@ -130,9 +138,7 @@ class Validator:
             if (abstains and not self._must_answer()) or self._awaits_updates():
                 return
             score = partial(self._score, abstains=abstains)
-            fragment = RoundEvidence.from_bytes(
-                self._signing.remembered(SCORES, view.sealed_transcript, score)
-            )
+            fragment = read_evidence(self._signing.remembered(SCORES, view.sealed_transcript, score))
         except NotFoundError as error:  # the model or other input has not arrived; the trainer goes on
             self._reporter.note("wait", str(error))
             return
@@ -194,7 +200,7 @@ class Validator:
             return
         if not quorum(self._chain.config.committee).is_met(item.index for item in scored):
             return  # no honest relayer anchors so few; others may still copy
-        mine = RoundEvidence.from_bytes(data)
+        mine = read_evidence(data)
         if self._publisher.publish_evidence("reveal", self._inbox.notebook.fragment(reveals=mine.reveals)):
             self._reporter.report("reveal")
 
@@ -231,7 +237,7 @@ class Validator:
             self._certify(proposal, outcome)
 
     def _is_vouched_for(self, outcome: Outcome) -> bool:
-        after = certified_transcript(outcome, self._chain.view.transcript)
+        after = self.transcript_after(outcome)
         return one_honest(self._chain.config.committee).is_met(self._inbox.notebook.signatures(after))
 
     def _decide(self, digest: bytes, proposal: RoundEvidence) -> Outcome | None:
@@ -276,7 +282,7 @@ class Validator:
         key = f"signature after {to_hex(view.transcript)}"
         if not self._publisher.is_due(key):
             return
-        after = certified_transcript(outcome, view.transcript)
+        after = self.transcript_after(outcome)
         digest = certificate_digest(view.federation, view.round, after)
         signature = self._signing.remembered(SIGNED, after, lambda: self._signing.signer.sign_digest(digest))
         statement = Statement(view.round, self._chain.index, self._chain.index, after, signature)

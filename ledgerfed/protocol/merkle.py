@@ -63,7 +63,9 @@ def build_tree(leaves: Mapping[int, bytes], depth: int) -> PositionalTree:
     levels = [tuple(row)]
     while len(levels[-1]) > 1:
         below = levels[-1]
-        levels.append(tuple(inner_hash(below[k], below[k + 1]) for k in range(0, len(below), 2)))
+        pairs = list(zip(below[::2], below[1::2], strict=True))
+        above = {pair: inner_hash(*pair) for pair in set(pairs)}  # most of a tree is empty
+        levels.append(tuple(above[pair] for pair in pairs))
     return PositionalTree(tuple(levels))
 
 

@@ -132,7 +132,7 @@ class _NodeProcess:
         store = stack.enter_context(open_store(self.home))
         require_same_federation(self.home, store, setup.file)
         setup = replace(setup, rpc=stack.enter_context(self.chain.reached(setup)))
-        ledger = ledger_of(setup, self.run, self.control, store.outbox)
+        ledger = ledger_of(setup, self.run, self.control, store.outbox, self.chain.rpc)
         index, peers = roster.seat(ledger, store)
         ledger.reconcile(setup.signer.address)
         links = stack.enter_context(_transport(setup, index, peers))

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Final, Self
 from ledgerfed.errors import ChainAwayError, LedgerFedError, shown_url
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership.federation_file import own_index
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.network import Links
@@ -79,6 +80,7 @@ class ChainAccess:
         self._addresses: AddressWatch | None = None
         self._follower: ChainCopy | None = None
         self._copying = threading.Lock()
+        self._rpc: SharedRpc | None = None
 
     def __enter__(self) -> Self:
         return self
@@ -126,7 +128,13 @@ class ChainAccess:
         """
         port = opened_port(self._home, setup.signer, setup.url, "give another --listen, or --bind")
         with port, self._awaited(setup) as url:
+            self._rpc = None if self._place is None else SharedRpc(url, may_feed=True)
             yield url
+
+    @property
+    def rpc(self) -> SharedRpc | None:
+        """The one connection of all contracts to an embedded chain that was `reached`; else None."""
+        return self._rpc
 
     @contextmanager
     def _awaited(self, setup: NodeSetup) -> Iterator[str]:
@@ -154,7 +162,8 @@ class ChainAccess:
         if place is None:
             yield lambda: None
             return
-        copy = None if hosting is not None else ChainCopy(JsonRpc(setup.rpc), self._opened_copy())
+        rpc = self._rpc or JsonRpc(setup.rpc)
+        copy = None if hosting is not None else ChainCopy(rpc, self._opened_copy())
         blocks = self._opened_copy() if hosting is None else hosting
         _hand_out(running.transport, agent.index, blocks, place)
         if hosting is not None:

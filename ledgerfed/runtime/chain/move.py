@@ -273,7 +273,8 @@ class ChainNotes:
                     self._pause = SHORTEST_PAUSE
         if self._heard != before:
             place = self._decide(place, own_note)
-        self._publish(Note.of(place, read_ballot(self._home)), away=away)
+            own_note = Note.of(place, read_ballot(self._home))
+        self._publish(own_note, away=away)
         return place
 
     def _warn_of_only_host(self, place: ChainPlace) -> None:

@@ -30,6 +30,7 @@ from pathlib import Path
 from typing import Final, Protocol, TypeVar
 
 import rlp
+from rlp.codec import consume_length_prefix
 from rlp.sedes import BigEndianInt, Binary, CountableList, List, binary
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError, StoreError
@@ -156,11 +157,12 @@ class ChainCopy:
         return hand_out(self._blocks, _sender, asked)
 
     def _take(self, blocks: Sequence[bytes]) -> None:
-        if self._newest not in (EMPTY, rlp.decode(blocks[0])[0][0]):  # another parent
+        if self._newest not in (EMPTY, _parent(blocks[0])):  # another parent
             self._blocks.cut(max(0, len(self._blocks) - AT_ONCE))
+            self._note_newest()
         else:
             self._blocks.append(blocks)
-        self._note_newest()
+            self._newest = _hash(blocks[-1])
 
     def _note_newest(self) -> None:
         kept = self._blocks.read(len(self._blocks) - 1, 1)
@@ -168,7 +170,18 @@ class ChainCopy:
 
 
 def _hash(raw: bytes) -> bytes:
-    return keccak(rlp.encode(rlp.decode(raw)[0]))
+    return keccak(_first_item(raw))
+
+
+def _parent(raw: bytes) -> bytes:
+    return _first_item(_first_item(raw))[1:]
+
+
+def _first_item(encoded: bytes) -> bytes:
+    """Return the first item of an RLP list, still encoded; decoding a whole block takes far longer."""
+    start = consume_length_prefix(encoded, 0)[3]
+    _, _, length, content = consume_length_prefix(encoded, start)
+    return encoded[start : content + length]
 
 
 class Trial(Protocol):

@@ -62,7 +62,7 @@ class StudyRunner:
             consortium=consortium,
             note=self._note,
             keys=StudyKeys(links, consortium.setup.signer),
-            rpc=SharedRpc(consortium.setup.rpc),
+            rpc=self._chain.rpc or SharedRpc(consortium.setup.rpc),
             turns=Turns(),
             end=end,
             members=lambda: self._members(links),

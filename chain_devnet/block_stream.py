@@ -1,0 +1,94 @@
+"""`GET /blocks`: the newest block and then each new one as a line of JSON, so that nobody need poll.
+
+Rules:
+- a line is a block as `eth_getBlockByNumber` tells it, and its bytes under `raw`. It is encoded once for all;
+- an empty line comes after BEAT_SECONDS without a block, so a reader can tell a quiet chain from a lost one;
+- of many blocks that come at once, only the newest MOST_AT_ONCE are told;
+- the stream of a reader that falls MOST_WAITING messages behind ends.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Iterable
+from contextlib import suppress
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import Response, StreamingResponse
+
+from chain_devnet.chain import Chain
+from chain_devnet.rpc import views
+from chain_devnet.rpc.ledger import eth_get_block_by_number
+
+BEAT_SECONDS = 0.75
+MOST_AT_ONCE = 16
+MOST_WAITING = 64
+MOST_READERS = 1024
+_Reader = asyncio.Queue[bytes | None]
+
+
+class BlockStream:
+    """The readers of one server. `_readers` and `_told` change under the chain's lock, but for a leaver."""
+
+    def __init__(self, chain: Chain) -> None:
+        self._chain = chain
+        self._readers: dict[_Reader, asyncio.AbstractEventLoop] = {}
+        self._told = chain.head
+        chain.watches.wake(self._tell)
+
+    async def serve(self, _request: Request) -> Response:
+        """Answer with the stream (a Starlette endpoint)."""
+        if len(self._readers) >= MOST_READERS:
+            return Response(status_code=503)
+        return StreamingResponse(self._lines(), media_type="application/x-ndjson")
+
+    async def _lines(self) -> AsyncIterator[bytes]:
+        reader = _Reader()
+        try:
+            lines = await run_in_threadpool(self._join, reader, asyncio.get_running_loop())
+            while lines is not None:
+                yield lines
+                lines = b"\n"
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(BEAT_SECONDS):
+                        lines = await reader.get()
+        finally:
+            self._readers.pop(reader, None)
+
+    def _join(self, reader: _Reader, loop: asyncio.AbstractEventLoop) -> bytes | None:
+        with self._chain.lock:
+            self._tell()
+            if self._chain.watches.have_ended:
+                return None
+            self._readers[reader] = loop
+            return self._encoded([self._told.header.number])
+
+    def _tell(self) -> None:
+        """Hand what is new to the readers; it runs under the chain's lock."""
+        before, self._told = self._told, self._chain.head
+        has_ended = self._chain.watches.have_ended
+        readers = self._readers.copy()
+        if not readers or (before.hash == self._told.hash and not has_ended):
+            return
+        newest = self._told.header.number
+        first = min(max(before.header.number + 1, newest + 1 - MOST_AT_ONCE), newest)
+        lines = None if has_ended else self._encoded(range(first, newest + 1))
+        with suppress(RuntimeError):  # the server's loop has ended
+            next(iter(readers.values())).call_soon_threadsafe(self._spread, readers, lines)
+
+    def _spread(self, readers: Iterable[_Reader], lines: bytes | None) -> None:
+        for reader in readers:
+            if reader.qsize() < MOST_WAITING:
+                reader.put_nowait(lines)
+            elif self._readers.pop(reader, None) is not None:
+                reader.put_nowait(None)
+
+    def _encoded(self, numbers: Iterable[int]) -> bytes:
+        chain = self._chain
+        blocks = (
+            {**(eth_get_block_by_number(chain, [hex(n)]) or {}), "raw": views.hex_data(chain.raw_block(n))}
+            for n in numbers
+        )
+        return b"".join(json.dumps(block, separators=(",", ":")).encode() + b"\n" for block in blocks)
