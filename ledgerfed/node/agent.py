@@ -155,9 +155,13 @@ class NodeAgent:
         return sorted(next(filter(None, parts), ()))
 
     def awaited(self) -> Collection[int]:
-        """Return the members that have a part in the current phase: only the committee signs."""
-        view = self.view
-        return view.active_validators if view.phase is Phase.SCORED else range(len(view.members))
+        """Return the members that have a part in the current phase: the drawn send, the committee signs."""
+        view, pacing = self.view, self.task.pacing
+        if view.phase is Phase.SCORED:
+            return view.active_validators
+        if pacing is not None and pacing.course.is_known():
+            return pacing.course.drawn()
+        return range(len(view.members))
 
     def base_model(self) -> GlobalModel:
         """Return the global model in force."""
@@ -236,6 +240,9 @@ class NodeAgent:
                 self._give_up()
                 return
             if not is_idle:
+                return
+            if self.task.pacing is not None and self.task.pacing.calls_for_new_draw(self.has_turn):
+                self._give_up()
                 return
         parts = self._with_consent(self._train)
         if node.chain.is_validator:

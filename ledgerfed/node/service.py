@@ -222,7 +222,7 @@ class NodeService:
 
     def _tell(self, manifest: Manifest) -> None:
         admitted = sum(verdict.admitted for verdict in manifest.verdicts)
-        out = [f"{v.index} {v.reason.value}" for v in manifest.verdicts if not v.admitted]
+        out = [f"{v.index} {v.reason.value}" for v in manifest.verdicts if v.is_left_out]
         detail = f"{admitted} admitted" + (f"; not {', '.join(out)}" if out else "")
         self.agent.node.reporter.report("certified", detail, round_number=manifest.round)
 
