@@ -90,7 +90,7 @@ class BlockFeed:
             if answer.status_code == HTTPStatus.NOT_FOUND:
                 raise NotFoundError("the chain has no stream of blocks")
             answer.raise_for_status()
-            yield from answer.iter_lines(chunk_size=None)
+            yield from answer.iter_lines(chunk_size=1 << 16)  # a shorter chunk of HTTP comes at once
 
     def _hear(self, line: bytes) -> None:
         if line:

@@ -30,6 +30,7 @@ from ledgerfed.node.timing import Timing
 from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
+from ledgerfed.protocol.manifest import certified_transcript
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
@@ -282,7 +283,7 @@ class Relayer:
         outcome = self._validator.outcome
         if outcome is None:
             return
-        signatures = self._inbox.notebook.signatures(self._validator.transcript_after(outcome))
+        signatures = self._inbox.notebook.signatures(certified_transcript(outcome, view.transcript))
         if not quorum(view.committee).is_met(signatures):
             return
         chosen = b"".join(list(signatures.values())[: self._chain.config.quorum])

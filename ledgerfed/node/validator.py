@@ -86,7 +86,6 @@ class Validator:
         self._decided: dict[bytes, Outcome | None] = {}
         self._judged: dict[int, set[bytes]] = {}
         self._certified: Outcome | None = None
-        self._after: tuple[Outcome, bytes, bytes] | None = None
         self._heard_in_time: frozenset[int] = frozenset()
 
     @classmethod
@@ -114,13 +113,6 @@ class Validator:
         """Return the evidence behind this validator's certificate from the journal, or None."""
         data = self._signing.recalled(CERTIFICATE, self._chain.view.transcript)
         return read_evidence(data) if data is not None else None
-
-    def transcript_after(self, outcome: Outcome) -> bytes:
-        """Return the transcript to which an outcome leads from the present one; each step asks again."""
-        now = self._chain.view.transcript
-        if self._after is None or self._after[0] is not outcome or self._after[1] != now:
-            self._after = outcome, now, certified_transcript(outcome, now)
-        return self._after[2]
 
     def decided(self) -> dict[bytes, Outcome]:
         """Return the outcomes of the proposals judged so far, by the transcript that each leads to."""
@@ -237,7 +229,7 @@ class Validator:
             self._certify(proposal, outcome)
 
     def _is_vouched_for(self, outcome: Outcome) -> bool:
-        after = self.transcript_after(outcome)
+        after = certified_transcript(outcome, self._chain.view.transcript)
         return one_honest(self._chain.config.committee).is_met(self._inbox.notebook.signatures(after))
 
     def _decide(self, digest: bytes, proposal: RoundEvidence) -> Outcome | None:
@@ -282,7 +274,7 @@ class Validator:
         key = f"signature after {to_hex(view.transcript)}"
         if not self._publisher.is_due(key):
             return
-        after = self.transcript_after(outcome)
+        after = certified_transcript(outcome, view.transcript)
         digest = certificate_digest(view.federation, view.round, after)
         signature = self._signing.remembered(SIGNED, after, lambda: self._signing.signer.sign_digest(digest))
         statement = Statement(view.round, self._chain.index, self._chain.index, after, signature)

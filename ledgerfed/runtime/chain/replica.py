@@ -118,6 +118,7 @@ class ChainCopy:
 
     def __init__(self, rpc: JsonRpc, blocks: BlockCopy) -> None:
         self._rpc, self._blocks = rpc, blocks
+        self._newest = EMPTY
         self._note_newest()
         self._refused = False
 
