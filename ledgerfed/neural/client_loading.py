@@ -49,8 +49,7 @@ def load_client(spec: str, options: Mapping[str, Any], note: Callable[[str], obj
     if names_folder(spec):
         return load_folder(Path(spec).resolve(), options)
     source, name = split_spec(spec)
-    with members_code(f"importing {source}"):
-        module = _import_file(Path(source).resolve()) if source.endswith(".py") else _import_module(source)
+    module = import_source(source)
     if not hasattr(module, name):
         own = [key for key, value in vars(module).items() if _is_defined_in(value, module)]
         raise FitError(
@@ -75,6 +74,12 @@ def load_client(spec: str, options: Mapping[str, Any], note: Callable[[str], obj
             "get_parameters, fit and evaluate, or wrap a PyTorch module in ledgerfed.TorchClient"
         )
     return client
+
+
+def import_source(source: str) -> ModuleType:
+    """Return the member's module that a file or a module's name stands for; FitError: its import fails."""
+    with members_code(f"importing {source}"):
+        return _import_file(Path(source).resolve()) if source.endswith(".py") else _import_module(source)
 
 
 def _app_around(named: object, module: ModuleType, spec: str, note: Callable[[str], object]) -> Any:

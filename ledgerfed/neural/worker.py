@@ -137,6 +137,13 @@ class WorkerClient:
         """Let the client learn the `targets` of the examples `x`."""
         self._call("distil", [x, targets], config)
 
+    def configure(self, spec: str, number: int) -> Config:
+        """Return what the function that `spec` names gives for a round (`config_loading`)."""
+        with self._turn:
+            self._require_worker()
+            request = {"call": "configure", "spec": spec, "number": number}
+            return dict(self._exchange("the config function", request, [], self._timeout)[0]["keys"])
+
     def ask_app(self, what: str, request: dict[str, Any], arrays: Sequence[Array]) -> Message:
         """Return a Flower app's reply (`flower.loaded`); `what` begins the line of a time-out or a crash."""
         with self._turn:

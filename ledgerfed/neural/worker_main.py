@@ -51,6 +51,7 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
     from ledgerfed.errors import FitError
     from ledgerfed.neural.client_calls import CheckedClient
     from ledgerfed.neural.client_loading import load_client
+    from ledgerfed.neural.config_loading import configured
     from ledgerfed.neural.flower.loading import is_loaded_app, keep_flower_quiet
     from ledgerfed.neural.worker_wire import send
 
@@ -64,6 +65,8 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
                 loaded = load_client(head["spec"], head["options"], notes.append)
                 client = CheckedClient(loaded, head["limit"])
                 head, arrays = {"is_app": is_loaded_app(loaded), "notes": notes}, []
+            elif head["call"] == "configure":
+                head, arrays = {"keys": configured(head["spec"], head["number"])}, []
             elif head["call"] == "app":
                 head, arrays = loaded.answer(head, arrays)
             elif head["call"] == "set_personal":

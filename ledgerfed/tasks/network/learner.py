@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.finish import Finish
+from ledgerfed.measures.course_notes import draw_notes
 from ledgerfed.neural.early_stopping import has_stalled
 from ledgerfed.neural.learner import Learner
 from ledgerfed.node.context import NodeContext
@@ -48,6 +49,7 @@ class NodeNetwork(NodeTask):
         trains = SharedLearner(CountingLearner(learner, self._certified))
         evaluates = trains if scorer is None else SharedLearner(CountingLearner(scorer, self._certified))
         self._rest = rest
+        self._draw_notes: tuple[str, ...] = ()
         self._told: Finish | None = None
         self._node = node
         self.metrics = metrics or MetricsLog()
@@ -65,6 +67,7 @@ class NodeNetwork(NodeTask):
             self._opened_at = node.chain.view.opened_at
             self._training.begin_round()
             self._scoring.begin_round()
+            self._tell_draw()
         self.pacing.follow(self._training.pace(), self._scoring.pace())
         self._training.tell_progress()
         self._loss.follow()
@@ -120,6 +123,14 @@ class NodeNetwork(NodeTask):
 
     def _finish(self) -> Finish | None:
         return self._course.finish() if self._course.is_known() else None
+
+    def _tell_draw(self) -> None:
+        chain = self._node.chain
+        notes = draw_notes(chain.config, len(chain.view.epoch.present))
+        if notes != self._draw_notes:
+            self._draw_notes = notes
+            for line in notes:
+                self._node.reporter.report("note", line)
 
     def _follow_finish(self) -> None:
         """Once the last model is evaluated, say that the training is finished, and end the workers."""

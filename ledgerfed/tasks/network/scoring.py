@@ -138,9 +138,11 @@ class OwnLoss:
         model = node.archive.model(done.model)
         shards = node.fetcher.shards
         if shards.has_all(model.shards, "the model"):
+            # in the queue before the next training, which may change personal layers
+            queued = self._session.next_evaluation(lambda: read_model(basis, model, shards.get), done.round)
 
             def evaluate() -> Evaluated:
-                found = self._session.evaluate(read_model(basis, model, shards.get), done.round)
+                found = queued()
                 self._metrics.evaluated(node.index, done.round, done.model, found)
                 return found
 
