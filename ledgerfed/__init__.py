@@ -77,6 +77,7 @@ _HOME = {
     "load_liver": "datasets.liver.load_liver",
     "load_transformer": "neural.forecast_model.load_transformer",
     "load_transit": "datasets.load_transit",
+    "move_rounds": "commands.moving_rounds.move_rounds",
     "open": "commands.opening.open_directory",
     "open_store": "store.open_store",
     "run_rounds": "node.run_rounds",

@@ -50,6 +50,7 @@ _BLOB_NAME = re.compile(r"blobs/[0-9a-f]{64}")
 _HASHED_NAME = re.compile(r"(blobs|shards)/[0-9a-f]{64}")
 _HEADER_BYTES = 30
 """Of a zip entry, before its name."""
+_DAMAGE = (zipfile.BadZipFile, EOFError, NotImplementedError, ValueError, RuntimeError, zlib.error)
 _EPOCH = (1980, 1, 1, 0, 0, 0)
 
 
@@ -162,10 +163,39 @@ def open_archive(path: Path) -> Archive:
         raise NotFoundError(
             f"there is no audit bundle at {path}; give the path of an exported one"
         ) from error
-    except (zipfile.BadZipFile, EOFError, NotImplementedError, ValueError, RuntimeError, zlib.error) as error:
-        raise VerificationError(
-            f"{path} is not a whole audit bundle ({str(error) or 'it ends early'}); fetch or export it again"
-        ) from error
+    except _DAMAGE as error:
+        raise _not_whole(path, error) from error
+
+
+def shards_in(path: Path) -> ShardFile:
+    """Return the shards that a bundle lists; nothing is checked before one is read.
+
+    Raises:
+        NotFoundError: the file cannot be read.
+        VerificationError: it is no archive.
+    """
+    try:
+        with _Bounded(io.FileIO(path)) as file, zipfile.ZipFile(file) as archive:
+            entries = [entry for entry in archive.infolist() if entry.file_size <= MAX_BUNDLE_BYTES]
+    except OSError as error:
+        raise NotFoundError(f"the bundle {path} cannot be read: {error.strerror}; name its place") from error
+    except _DAMAGE as error:
+        raise _not_whole(path, error) from error
+    named = (entry for entry in entries if _HASHED_NAME.fullmatch(entry.filename))
+    return ShardFile(path, _places(_shard_entries(named)))
+
+
+def _not_whole(path: Path, error: Exception) -> VerificationError:
+    why = str(error) or "it ends early"
+    return VerificationError(f"{path} is not a whole audit bundle ({why}); fetch or export it again")
+
+
+def _shard_entries(entries: Iterable[zipfile.ZipInfo]) -> dict[bytes, zipfile.ZipInfo]:
+    return {bytes.fromhex(e.filename[-64:]): e for e in entries if e.filename.startswith(SHARDS)}
+
+
+def _places(shards: Mapping[bytes, zipfile.ZipInfo]) -> dict[bytes, tuple[int, int]]:
+    return {d: (e.header_offset + _HEADER_BYTES + len(e.filename), e.file_size) for d, e in shards.items()}
 
 
 def manifest_bytes(
@@ -236,7 +266,7 @@ def _opened(path: Path, stream: BinaryIO, archive: zipfile.ZipFile) -> Archive:
     format_version = _version(path, archive, min(size, MAX_BUNDLE_BYTES))
     _require_names(path, entries, format_version)
     _require_apart(path, entries, size)
-    shards = {bytes.fromhex(e.filename[-64:]): e for e in entries if e.filename.startswith(SHARDS)}
+    shards = _shard_entries(entries)
     if shards and isinstance(stream, io.BytesIO):
         raise VerificationError(f"{path} has shards, which cannot be read from a pipe; save it as a file")
     others = [entry for entry in entries if not entry.filename.startswith(SHARDS)]
@@ -245,8 +275,7 @@ def _opened(path: Path, stream: BinaryIO, archive: zipfile.ZipFile) -> Archive:
     read = ((e.filename, require_shard(d, archive.read(e))) for d, e in sorted(shards.items()))
     digest = _require_encoding(path, stream, _pieces(chain(sorted(files.items()), read)), size)
     federation = _check_digests(path, files, files.pop(MANIFEST))
-    places = {d: (e.header_offset + _HEADER_BYTES + len(e.filename), e.file_size) for d, e in shards.items()}
-    return Archive(digest, federation, files, format_version, ShardFile(path, places))
+    return Archive(digest, federation, files, format_version, ShardFile(path, _places(shards)))
 
 
 def _require_encoding(path: Path, stream: BinaryIO, pieces: Iterable[bytes], size: int) -> bytes:

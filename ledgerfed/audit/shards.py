@@ -34,14 +34,22 @@ class Shards(Mapping[bytes, bytes]):
 
 @dataclass(frozen=True, slots=True)
 class ShardFile:
-    """The shards in the bundle at `path`: where each begins, and its size, by keccak-256."""
+    """The shards in the bundle at `path`: where each begins, and its size, by keccak-256.
+
+    A shard that it lacks is looked for in the `earlier` bundles.
+    """
 
     path: Path
     places: Mapping[bytes, tuple[int, int]]
+    earlier: tuple[ShardFile, ...] = ()
+
+    def holder(self, digest: bytes) -> ShardFile | None:
+        """Return the first of these bundles that has a shard."""
+        return next((one for one in (self, *self.earlier) if digest in one.places), None)
 
     def size(self, digest: bytes) -> int:
-        """Return the bytes of a shard that is in the bundle."""
-        return self.places[digest][1]
+        """Return the bytes of a shard that is in one of these bundles."""
+        return (self.holder(digest) or self).places[digest][1]
 
     def read(self, digest: bytes) -> bytes:
         """Return a shard.
@@ -50,8 +58,10 @@ class ShardFile:
             NotFoundError: the bundle has none with this hash.
             VerificationError: the file is not the one that was opened any more.
         """
-        if digest not in self.places:
+        if (holder := self.holder(digest)) is None:
             raise NotFoundError(f"the shard {to_hex(digest)} is not in the bundle")
+        if holder is not self:
+            return holder.read(digest)
         start, size = self.places[digest]
         try:
             with self.path.open("rb") as stream:
@@ -60,7 +70,7 @@ class ShardFile:
         except OSError as error:
             raise VerificationError(f"{self.path} cannot be read any more: {error.strerror}") from error
         if keccak(data) != digest:
-            raise VerificationError(f"{self.path} has changed while it was read; verify it again")
+            raise VerificationError(f"{self.path} is damaged, or has changed while it was read; verify it again")
         return data
 
 

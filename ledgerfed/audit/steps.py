@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import astuple
+from dataclasses import replace
 from functools import cached_property, partial
 from itertools import pairwise
 from pathlib import Path
 
 from ledgerfed.audit import decisions as replayed
-from ledgerfed.audit.bundle import Archive, open_archive
+from ledgerfed.audit.bundle import Archive, open_archive, shards_in
 from ledgerfed.audit.charter import CharterSummary, check_charter
 from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_source, unread_state
 from ledgerfed.audit.history import FederationHistory
@@ -140,7 +141,8 @@ class Case:
 # 1
 def archive(case: Case) -> str:
     """Check that the archive is complete and canonical, and every file has the digest in its manifest."""
-    case.archive = open_archive(case.path)
+    opened, earlier = open_archive(case.path), tuple(map(shards_in, case.trust.earlier))
+    case.archive = replace(opened, shards=replace(opened.shards, earlier=earlier))
     size = sum(len(data) for data in case.archive.files.values())
     found, shards = f"{len(case.archive.files)} files, {size} bytes, as SHA-256 says", case.archive.shards
     if not shards.places:
@@ -278,6 +280,8 @@ def openings(case: Case) -> str:
         )
     told = f", {len(case.statements)} statements of members" if case.statements else ""
     shards = _check_shards(case)
+    if taken := shards - len(case.archive.shards.places):
+        told = f" ({taken} of them from earlier bundles){told}"
     return f"{found} openings{f', {shards} shards' * bool(shards)}{told}"
 
 
@@ -441,13 +445,18 @@ def _check_shards(case: Case) -> int:
             needed.setdefault(digest, f"the update of node {index} in round {trace.number}")
     held, limit = case.archive.shards, shard_limit(case.config)
     for digest, whose in needed.items():
-        if digest not in held.places:
-            raise VerificationError(f"the shard {to_hex(digest)} of {whose} is not in the bundle")
+        if (holder := held.holder(digest)) is None:
+            raise VerificationError(
+                f"the shard {to_hex(digest)} of {whose} is not in the bundle; if it continues bundles of "
+                "moved rounds, name each with --earlier"
+            )
         if held.size(digest) > limit:
             raise VerificationError(
                 f"the shard {to_hex(digest)} of {whose} has {held.size(digest)} bytes, and no validator "
                 f"holds one of more than {limit}"
             )
+        if holder is not held:
+            holder.read(digest)  # step 1 has checked only this bundle's
     if stray := held.places.keys() - needed:
         raise VerificationError(
             f"the shard {to_hex(min(stray))} belongs neither to the genesis model nor to an available update"

@@ -21,7 +21,8 @@ class TrustInputs:
     the chain shows. `anchors` are the entries on the second chain that the configuration names (ADR 46).
     `blocks` maps the numbers of all blocks with events to their hashes on a trusted chain. `predecessor` is
     the bundle of the federation that this one continues. `expects_anchors`: the second chain was read, so
-    one of the `anchors` must count even if there is none.
+    one of the `anchors` must count even if there is none. `earlier` are bundles with the shards that this one
+    lacks, since old rounds were moved into them; each shard is checked by its hash.
 
     `block_hash`, `blocks` and `contract_code_hash` need a bundle with proofs.
     """
@@ -36,6 +37,7 @@ class TrustInputs:
     blocks: Mapping[int, bytes] | None = None
     predecessor: Path | None = None
     expects_anchors: bool = False
+    earlier: tuple[Path, ...] = ()
 
     def __post_init__(self) -> None:
         hashes = ("genesis_transcript", "config_hash", "contract_code_hash", "final_transcript", "block_hash")

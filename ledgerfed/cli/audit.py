@@ -1,11 +1,11 @@
-"""`ledgerfed audit export`, `ledgerfed audit verify` and `ledgerfed audit report`."""
+"""`ledgerfed audit export`, `audit verify`, `audit report` and `audit move`."""
 
 from __future__ import annotations
 
 import os
 import time
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
@@ -34,6 +34,10 @@ audit_app = typer.Typer(no_args_is_help=True, help="Export audit bundles, and ve
 Authority = Annotated[
     str | None,
     typer.Option("--time-stamp", help="A time-stamping authority (RFC 3161) by URL: it signs when this was."),
+]
+Earlier = Annotated[
+    list[Path] | None,
+    typer.Option(metavar="BUNDLE", help="A bundle that has a network's moved rounds; repeat it for several."),
 ]
 
 if TYPE_CHECKING:
@@ -96,6 +100,7 @@ def audit_verify(
         int | None,
         typer.Option("--round", min=0, help="The round of --weights; 0 is genesis, default: the last."),
     ] = None,
+    earlier: Earlier = None,
 ) -> None:
     """Verify an audit bundle offline. Exit 0 only if every step holds, 3 if one fails.
 
@@ -108,7 +113,8 @@ def audit_verify(
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
 
-    require_spared([bundle, predecessor, authority, _stamp_of(bundle, authority)], [report, weights])
+    read = [bundle, predecessor, authority, _stamp_of(bundle, authority), *(earlier or ())]
+    require_spared(read, [report, weights])
     _require_ending(report)
     _require_weights_file(weights, of_round)
     if report is not None and report.name.endswith(_SIGNED):
@@ -133,6 +139,7 @@ def audit_verify(
         anchors=written,
         expects_anchors=anchors is not None,
         predecessor=predecessor,
+        earlier=tuple(earlier or ()),
         **known,
     )
     verify = partial(verify_bundle, bundle, trusted, os.cpu_count() or 1, _progress())
@@ -298,6 +305,7 @@ def audit_export(
     rpc: options.ChainFound = None,
     time_stamp: Authority = None,
     as_json: options.AsJson = False,
+    earlier: Earlier = None,
 ) -> None:
     """Write the audit bundle, read afresh from the workspace's chain.
 
@@ -312,8 +320,8 @@ def audit_export(
     from ledgerfed.runtime.storage.audit_export import read_held
 
     if output is not None:
-        require_spared(node_inputs(directory), [output, _stamp_of(output, time_stamp)])
-    history, lacking = read_held(directory, rpc)
+        require_spared([*node_inputs(directory), *(earlier or ())], [output, _stamp_of(output, time_stamp)])
+    history, lacking = read_held(directory, rpc, earlier or ())
     path = output or _own_place(directory, history)
     path.parent.mkdir(parents=True, exist_ok=True)
     digest = write_bundle(history, path, _progress(_WRITTEN))
@@ -352,6 +360,7 @@ def audit_report(
     rpc: options.ChainFound = None,
     time_stamp: Authority = None,
     as_json: options.AsJson = False,
+    earlier: Earlier = None,
 ) -> None:
     """Write an audit report, and its audit bundle.
 
@@ -367,11 +376,12 @@ def audit_report(
 
     bundle = Path(f"{output}.zip")
     public_key = output.with_suffix(".pem") if output.name.endswith(_SIGNED) else None
-    require_spared(node_inputs(directory), [output, bundle, _stamp_of(bundle, time_stamp), public_key])
+    read = [*node_inputs(directory), *(earlier or ())]
+    require_spared(read, [output, bundle, _stamp_of(bundle, time_stamp), public_key])
     _require_ending(output)
     if public_key is not None:
         require_home(directory)
-    history, lacking = read_held(directory, rpc)
+    history, lacking = read_held(directory, rpc, earlier or ())
     genesis = require_founded(directory).genesis_transcript
     report = _verified(history, genesis, bundle, os.cpu_count() or 1, _progress())
     stamp, head = _stamped(bundle, time_stamp), history.head
@@ -401,6 +411,42 @@ def audit_report(
     emit(document, as_json=as_json, lines=lines)
     if not report.passed:
         raise typer.Exit(VerificationError.exit_code)
+
+
+@audit_app.command("move")
+def audit_move(
+    directory: options.Workspace,
+    output: Annotated[
+        Path | None, typer.Option("--output", "-o", help="The new bundle, outside the node's directory.")
+    ] = None,
+    keep: Annotated[
+        int | None,
+        typer.Option(help="The newest certified rounds that stay; default and least: stale_rounds + 2."),
+    ] = None,
+    earlier: Earlier = None,
+    rpc: options.ChainFound = None,
+    as_json: options.AsJson = False,
+) -> None:
+    """Move a network's old rounds into a bundle: write it, verify it, and only then delete their shards.
+
+    The node may run meanwhile. A later bundle has only the shards that are new, so keep them all.
+    Without -o, the node records where the --earlier bundles are now, and ends a move that was interrupted.
+
+    Example: ledgerfed audit move --dir ledgerfed-node -o /mnt/archive/rounds-1.zip
+    """
+    from ledgerfed.runtime.storage.moving_rounds import move_old_rounds
+
+    done = move_old_rounds(
+        directory,
+        output,
+        keep=keep,
+        earlier=earlier or (),
+        rpc=rpc,
+        on_written=_progress(_WRITTEN),
+        on_verified=_progress(),
+    )
+    places = {"bundle": done.bundle and str(done.bundle), "bundles": [*map(str, done.bundles)]}
+    emit(asdict(done) | places, as_json=as_json, lines=[str(done)])
 
 
 def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -> bytes:

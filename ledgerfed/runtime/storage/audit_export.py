@@ -37,6 +37,7 @@ from ledgerfed.protocol.statement import bound_statement
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.events import BlockHeader, Certified, EpochOpened, Genesis, LedgerEvent, RoundEvent
 from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.shard_sources import ShardSources
 from ledgerfed.runtime.storage.workspace import chain_of, connect
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.study_folders import is_study
@@ -46,6 +47,8 @@ Fetch = Callable[[bytes], bytes]
 """Returns bytes by their keccak-256; raises NotFoundError when nobody has them."""
 _Proofs = dict[bytes, bytes] | UnprovableError
 """Proofs by their hash, or why the endpoint tells none."""
+_HasShard = Callable[[int, bytes], bool]
+"""Says whether a shard of this round is to be had."""
 _Told = tuple[ChainHead, tuple[LedgerEvent, ...], _Proofs]
 
 
@@ -57,18 +60,19 @@ class _LackingError(NotFoundError):
         self.certified = certified
 
 
-def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> FederationHistory:
+def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch, shard: Fetch | None = None) -> FederationHistory:
     """Return the history up to the present head: events from the chain, documents by hash.
 
     It has no proofs where the chain or its endpoint tells none; a warning says why. NotFoundError: a document
-    is nowhere to be had. A network's shards are fetched only when they are read, as `write_bundle` does.
+    is nowhere to be had. A network's shards are fetched only when they are read, as `write_bundle` does;
+    by `shard`, if they have other sources than the documents.
     """
     unread = FederationState(ledger.federation, contract=ledger.contract)
-    return _history(ledger, _read_chain(ledger, deployed_in, unread), fetch, lambda _: True)
+    return _history(ledger, _read_chain(ledger, deployed_in, unread), fetch, shard or fetch, lambda *_: True)
 
 
 def _history(
-    ledger: LedgerGateway, told: _Told, fetch: Fetch, has: Callable[[bytes], bool]
+    ledger: LedgerGateway, told: _Told, fetch: Fetch, shard: Fetch, has: _HasShard
 ) -> FederationHistory:
     """Return the history with the documents of what the chain has told; `has` says which shards are here."""
     head, events, proofs = told
@@ -94,7 +98,7 @@ def _history(
         head=head,
         blobs=blobs,
         proofs=proofs,
-        shards=Shards(shards, fetch),
+        shards=Shards(shards, shard),
         answers=None if charter is None else (),
     )
 
@@ -153,22 +157,24 @@ def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
     return read_held(directory, rpc)[0]
 
 
-def read_held(directory: Path, rpc: str | None) -> tuple[FederationHistory, int | None]:
+def read_held(directory: Path, rpc: str | None, earlier: Sequence[Path] = ()) -> tuple[FederationHistory, int | None]:
     """Return what `read_stored` does, for a workspace or a study's folder."""
     file = require_founded(directory, rpc)
     with chain_of(directory, rpc, or_copy=True) as url, open_store(directory) as store:
-        return read_stored(connect(url, file), store, file)
+        return read_stored(connect(url, file), store, file, earlier)
 
 
 def read_stored(
-    ledger: LedgerGateway, store: Store, file: FederationFile
+    ledger: LedgerGateway, store: Store, file: FederationFile, earlier: Sequence[Path] = ()
 ) -> tuple[FederationHistory, int | None]:
     """Return the history of a store's federation, and the certified round before which it ends, if any.
 
     Only a study's history ends early, and with a warning: a site that has left it gets no later documents.
+    Shards that the store lacks come from the `earlier` bundles, and from those of moved rounds.
     """
+    sources = ShardSources(store.directory, store.blobs, earlier)
     if not is_study(store.directory):
-        return read_history(ledger, file.deployed_in, store.blobs.get), None
+        return read_history(ledger, file.deployed_in, store.blobs.get, sources.get), None
     record = StudyBook(store.directory).record_in(store.directory)
     if (charter := record.charter) is None:
         raise NotFoundError(
@@ -181,7 +187,7 @@ def read_stored(
     told, lacking = _read_chain(ledger, file.deployed_in, unread), None
     while True:
         try:
-            history = _history(ledger, told, store.blobs.get, store.blobs.has)
+            history = _history(ledger, told, store.blobs.get, sources.get, sources.has)
         except _LackingError as error:
             lacking = error.certified.round
             told = _until(ledger, unread, told[1], error.certified.at.block_number - 1)
@@ -223,7 +229,7 @@ def _documents(
     events: tuple[LedgerEvent, ...],
     config: bytes,
     fetch: Fetch,
-    has: Callable[[bytes], bool],
+    has: _HasShard,
 ) -> tuple[dict[bytes, bytes], list[bytes]]:
     """Return what the history refers to by hash: of the certificates that stand manifests, evidences, models,
     available payloads and members' statements, and the rules of the later epochs in which they came about.
@@ -258,7 +264,7 @@ def _documents(
                     keep(opening.update_hash)
                 for _, digest in available_shards(rules, evidence, blobs):
                     shards.append(digest)
-                    if not has(digest):
+                    if not has(event.round, digest):
                         fetch(digest)  # raises, and says where it is missing
             except NotFoundError as error:
                 raise _LackingError(event, error) from error

@@ -62,6 +62,7 @@ from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.directory_version import MARKER, require_known, version_in
 from ledgerfed.store.last_backup import note_backup
+from ledgerfed.store.moved_rounds import FILE as MOVED_ROUNDS
 from ledgerfed.store.study_folders import STUDIES
 
 FIRST_RELEASED: Final = 2
@@ -179,6 +180,7 @@ def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
         JOINED: "the node's settings",
         "statement.json": "the member's statement",
         "policy.toml": "the site's policy",
+        MOVED_ROUNDS: "the record of moved rounds, without their bundles",
         DATABASE: "the journal of what the node has signed",
         CHAIN: "the chain",
     }

@@ -20,6 +20,7 @@ _FILES: Final = {
     "federation": f"founded.json federation.json names.json followed.json history.cache {BASIS}",
     "member": "joined.json member.json member.lock statement.json terms.json terms.lock",
     "withdrawals": "withdrawals.json withdrawals.lock",
+    "moved rounds": "moved-rounds.json moved-rounds.lock",
     "port": "port.json outer-ca.pem",
     "site": "policy.toml policy.lock patients.lock",
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
@@ -61,6 +62,7 @@ def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
         *_node_files(directory),
         *(directory / folder for folder in _FOLDERS),
         *(path for one in (directory, *study_folders(directory)) for path in member_inputs(one, decided)),
+        *(path for one in (directory, *study_folders(directory)) for path in _moved_bundles(one)),
         *tasks_of(directory, decisions).spared(),
     ]
 
@@ -106,6 +108,16 @@ def file_stamp(path: Path) -> tuple[int, int] | None:
 
 def _decisions(directory: Path, decided: Path) -> tuple[Path, ...]:
     return decided, directory / DEFAULT_FILE, Path(os.path.realpath(directory)).parent / DEFAULT_FILE
+
+
+def _moved_bundles(directory: Path) -> list[Path]:
+    """Return the bundles that have the only copy of old rounds; a damaged record names none."""
+    from ledgerfed.store.moved_rounds import read_moved
+
+    try:
+        return [one.path for one in read_moved(directory).bundles]
+    except LedgerFedError:
+        return []
 
 
 def _node_files(directory: Path) -> list[Path]:

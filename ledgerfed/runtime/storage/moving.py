@@ -37,6 +37,7 @@ from ledgerfed.runtime.storage.audit_export import read_history
 from ledgerfed.runtime.storage.directory import SEED_FILE
 from ledgerfed.runtime.storage.workspace import connect
 from ledgerfed.runtime.task import task_for
+from ledgerfed.runtime.storage.shard_sources import ShardSources
 from ledgerfed.store import Store
 
 
@@ -96,7 +97,8 @@ def export(store: Store, ledger: LedgerGateway, old: FederationFile) -> Path:
     """Write and verify the audit bundle of the old federation; return where it lies in the directory."""
     path = store.directory / "bundles" / bundle_name(old)
     path.parent.mkdir(exist_ok=True)
-    write_bundle(read_history(ledger, old.deployed_in, store.blobs.get), path)
+    shards = ShardSources(store.directory, store.blobs)
+    write_bundle(read_history(ledger, old.deployed_in, store.blobs.get, shards.get), path)
     verify_bundle(path, TrustInputs(old.genesis_transcript)).require_passed()
     return path
 
