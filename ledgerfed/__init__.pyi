@@ -4,6 +4,7 @@ from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.commands import functions as commands
 from ledgerfed.commands.consortium import Consortium, ConsortiumStudy
+from ledgerfed.commands.moving_rounds import move_rounds
 from ledgerfed.commands.opening import open_directory
 from ledgerfed.commands.simulate import simulate
 from ledgerfed.compat.python.datasets import load_transit
@@ -82,6 +83,7 @@ __all__ = [
     "load_liver",
     "load_transformer",
     "load_transit",
+    "move_rounds",
     "open_store",
     "run_rounds",
     "simulate",

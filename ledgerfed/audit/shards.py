@@ -70,7 +70,9 @@ class ShardFile:
         except OSError as error:
             raise VerificationError(f"{self.path} cannot be read any more: {error.strerror}") from error
         if keccak(data) != digest:
-            raise VerificationError(f"{self.path} is damaged, or has changed while it was read; verify it again")
+            raise VerificationError(
+                f"{self.path} is damaged, or has changed while it was read; verify it again"
+            )
         return data
 
 

@@ -8,8 +8,7 @@ UnprovableError when the bundle lacks proofs that nobody asked for.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import astuple
-from dataclasses import replace
+from dataclasses import astuple, replace
 from functools import cached_property, partial
 from itertools import pairwise
 from pathlib import Path

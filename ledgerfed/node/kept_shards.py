@@ -5,9 +5,10 @@ Rules:
   the member has moved them into a bundle;
 - all other models can be computed from these. It fetches only the newest, and deletes the shards of a model
   once `stale_rounds` + 2 newer ones are certified: no update can be trained from it any more, even if the
-  newest certificate falls (`node.stray_shards`);
-- the updates of a round that is as old are not waited for if no peer has them, since all may have moved them.
-  The node goes on, says so, and asks again after ever longer pauses, and after a restart.
+  newest certificate falls (`node.stray_shards`). With a longer `patience`, that takes its place;
+- the updates of a round before the newest `stale_rounds` + 2 are not waited for if no peer has them, since
+  all may have moved them. The node goes on, says so, and asks again after ever longer pauses, and
+  after a restart.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from typing import TYPE_CHECKING, Final
 from ledgerfed.consensus import scheme_of
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.fetching import Fetcher
-from ledgerfed.node.stray_shards import ROUNDS_AT_ONCE, StrayShards, held_updates, kept_rounds
+from ledgerfed.node.stray_shards import ROUNDS_AT_ONCE, StrayShards, held_updates, kept_models, kept_rounds
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.replay.rounds import CertifiedRound
 
@@ -80,7 +81,7 @@ class KeptShards:
         config = archive.config(done.config_hash)
         if not scheme_of(config).has_shards:
             return
-        if (old := certified.index(done) - kept_rounds(config)) >= 0:
+        if (old := certified.index(done) - kept_models(config)) >= 0:
             self._fetcher.shards.loose.note(archive.model(certified[old].model).shards, 0)
         if done.manifest == certified[-1].manifest:
             self._stray.delete()

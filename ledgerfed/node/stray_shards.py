@@ -4,7 +4,7 @@ These are the updates and models of aborted rounds, updates that too few validat
 outcomes that were not certified or fell. Audits read none of them. Gate V6 compares hashes, a challenge reads
 no shard, and an update that is still offered is a draft. Rules:
 - a shard is a candidate once it is listed as loose (`store.loose_blobs`), and `kept_rounds` rounds have ended
-  since its last use. So it outlasts a certificate that falls, and a fork as deep as the oldest kept model;
+  since its last use. So it outlasts a certificate that falls, and a fork as deep as those rounds;
 - blobs are named by content, so an update can name any blob as its shard. A candidate therefore stays if a
   certified round holds it, if the genesis or a kept model names it, or if it is no shard but a document;
 - the certified rounds are read once after a start, a few at a time. Nothing is deleted before that is done.
@@ -34,6 +34,12 @@ ROUNDS_AT_ONCE: Final = 25
 def kept_rounds(config: FederationConfig) -> int:
     """Return how many models an update can be trained from, even if the newest certificate falls."""
     return config.gates.stale_rounds + 2
+
+
+def kept_models(config: FederationConfig) -> int:
+    """Return how many models a node keeps: those too, and the best one of a study that stops early."""
+    patience = 0 if config.training is None else config.training.patience
+    return max(kept_rounds(config), patience + 2)
 
 
 def held_updates(fetcher: Fetcher, done: CertifiedRound) -> list[tuple[Opening, tuple[bytes, ...]]]:
@@ -80,6 +86,6 @@ class StrayShards:
 
     def _in_use(self) -> set[bytes]:
         config, archive = self._chain.config, self._fetcher.archive
-        kept = [archive.model(done.model) for done in self._chain.view.certified[-kept_rounds(config) :]]
+        kept = [archive.model(done.model) for done in self._chain.view.certified[-kept_models(config) :]]
         named = {digest for model in (config.genesis_model(), *kept) for digest in model.shards}
         return named | self._fetcher.shards.wanted()

@@ -60,7 +60,9 @@ class _LackingError(NotFoundError):
         self.certified = certified
 
 
-def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch, shard: Fetch | None = None) -> FederationHistory:
+def read_history(
+    ledger: LedgerGateway, deployed_in: int, fetch: Fetch, shard: Fetch | None = None
+) -> FederationHistory:
     """Return the history up to the present head: events from the chain, documents by hash.
 
     It has no proofs where the chain or its endpoint tells none; a warning says why. NotFoundError: a document
@@ -157,7 +159,9 @@ def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
     return read_held(directory, rpc)[0]
 
 
-def read_held(directory: Path, rpc: str | None, earlier: Sequence[Path] = ()) -> tuple[FederationHistory, int | None]:
+def read_held(
+    directory: Path, rpc: str | None, earlier: Sequence[Path] = ()
+) -> tuple[FederationHistory, int | None]:
     """Return what `read_stored` does, for a workspace or a study's folder."""
     file = require_founded(directory, rpc)
     with chain_of(directory, rpc, or_copy=True) as url, open_store(directory) as store:

@@ -180,13 +180,14 @@ def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
         JOINED: "the node's settings",
         "statement.json": "the member's statement",
         "policy.toml": "the site's policy",
-        MOVED_ROUNDS: "the record of moved rounds, without their bundles",
         DATABASE: "the journal of what the node has signed",
         CHAIN: "the chain",
     }
     yield from (kind for name, kind in words.items() if name in names)
     if studies := {name.split("/")[1] for name in names if name.startswith(f"{STUDIES}/")}:
         yield f"the {'study' if len(studies) == 1 else 'studies'} {' and '.join(sorted(studies))}"
+    if any(PurePosixPath(name).name == MOVED_ROUNDS for name in names):
+        yield "the record of moved rounds (not their bundles)"
     tasks = map(task_named, BUILT_IN) if home is None else tasks_of(home, [home / DECISIONS]).tasks
     yield from dict.fromkeys(kind for task in tasks for kind in task.describe_files(names))
 

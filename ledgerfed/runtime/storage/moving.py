@@ -35,9 +35,9 @@ from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.runtime.storage.audit_export import read_history
 from ledgerfed.runtime.storage.directory import SEED_FILE
+from ledgerfed.runtime.storage.shard_sources import ShardSources
 from ledgerfed.runtime.storage.workspace import connect
 from ledgerfed.runtime.task import task_for
-from ledgerfed.runtime.storage.shard_sources import ShardSources
 from ledgerfed.store import Store
 
 

@@ -29,7 +29,7 @@ from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, VerificationError
 from ledgerfed.files import is_same_file, replace_file, require_spared, sync_directory
-from ledgerfed.node.stray_shards import kept_rounds
+from ledgerfed.node.stray_shards import kept_models, kept_rounds
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.replay.events import Certified, EpochOpened
 from ledgerfed.runtime.storage.audit_export import read_held
@@ -228,8 +228,9 @@ def _unneeded(
         return set()
     found = {digest for one in rounds if one.number <= moved.round for digest in one.shards}
     found -= {*history.blobs, *FederationConfig.from_bytes(history.config).genesis_model().shards}
-    for one in (one for one in rounds if one.number > moved.round):
-        found -= {*one.shards, *one.documents.model.shards}
+    found -= {digest for one in rounds if one.number > moved.round for digest in one.shards}
+    for one in rounds[-kept_models(rounds[-1].config) :]:
+        found -= {*one.documents.model.shards}
     return {digest for digest in found if may_be_shard(blobs.head(digest, HEAD_BYTES))}
 
 
