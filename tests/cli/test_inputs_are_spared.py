@@ -28,7 +28,7 @@ from ledgerfed.runtime.storage.inputs import node_inputs
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 READ = {
     *("files", "file", "bundle", "predecessor", "authority", "following", "federation", "backup"),
-    *("keystore", "password_file", "directory", "cases", "passphrase_file", "folder"),
+    *("keystore", "password_file", "directory", "cases", "passphrase_file", "folder", "earlier"),
 }
 """Parameters of type Path that name what a command reads, or the directory that it keeps its own files in."""
 WRITTEN = {
@@ -41,6 +41,7 @@ WRITTEN = {
     ("backup", "output"): "backup t.csv",
     ("remove", "output"): "remove south -o ledgerfed-node/founded.json",
     ("audit export", "output"): "audit export -o t.csv",
+    ("audit move", "output"): "audit move -o t.csv",
     ("audit report", "output"): "audit report -o t.csv",
     ("audit verify", "report"): "audit verify t.csv --report t.csv",
     ("audit verify", "weights"): "audit verify t.csv --weights t.csv",

@@ -6,12 +6,12 @@ import json
 from pathlib import Path
 
 import pytest
+from cli.test_networks_on_nodes import PARTNERS, SECONDS, Nodes, done, nodes, tiny  # noqa: F401
 from support.node_processes import called
 from support.second_verifier import refusal as second_refusal
 from support.waiting import until
 
 import ledgerfed as lf
-from cli.test_networks_on_nodes import PARTNERS, SECONDS, Nodes, done, nodes, tiny  # noqa: F401
 from ledgerfed.audit.bundle import shards_in
 from ledgerfed.store import BlobStore
 
@@ -50,7 +50,7 @@ def test_moved_rounds_stay_away_through_a_restore_and_are_in_the_final_bundle(no
     assert "VERIFIED: " in done("audit verify 2.zip --earlier 1.zip")
     assert not gone & stored("south", "1.zip")
     assert gone <= stored("east", "1.zip")
-    done("status --dir south --check")
+    assert json.loads(done("status --dir south --study tiny --json"))["ok"]
 
     assert "the record of moved rounds" in done("backup south.backup --dir south --no-passphrase")
     nodes.pop("south").end()

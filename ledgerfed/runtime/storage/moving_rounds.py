@@ -100,6 +100,8 @@ def move_old_rounds(
         NotFoundError: a shard or an earlier bundle is missing.
         VerificationError: the bundle does not verify.
     """
+    if output is not None:
+        _require_new(output, home)
     file = require_founded(home, rpc)
     if file.config.network is None:
         raise InvalidValueError(
@@ -108,8 +110,6 @@ def move_old_rounds(
         )
     with _alone(home):
         moved = read_moved(home)
-        if output is not None:
-            _require_new(output, home, moved)
         history, _ = read_held(home, rpc, earlier)
         rounds = list(_rounds_of(history))
         keep = _kept(keep, rounds[-1].config if rounds else file.config)
@@ -122,7 +122,7 @@ def move_old_rounds(
         else:
             trust = TrustInputs(file.genesis_transcript, final_transcript=history.head.transcript)
             before = ShardSources(home, blobs, earlier).bundles
-            with _drafted(output) as draft:
+            with _drafted(output, [bundle.path for bundle in before]) as draft:
                 sha256 = write_bundle(_beyond(history, before), draft, on_written)
                 _require_verified(draft, replace(trust, earlier=tuple(b.path for b in before)), on_verified)
             bundles = (*moved.bundles, KeptBundle(Path(os.path.abspath(output)), sha256))
@@ -143,18 +143,20 @@ def _alone(home: Path) -> Iterator[None]:
         yield
 
 
-def _require_new(output: Path, home: Path, moved: MovedRounds) -> None:
-    if any(is_same_file(output, one.path) for one in moved.bundles):
+def _require_new(output: Path, home: Path) -> None:
+    if any(is_same_file(output, one.path) for one in read_moved(home).bundles):
         raise ConfigurationError(
             f"{output} has rounds that were moved before; choose another file, or leave -o out to finish "
             "a move that was interrupted"
         )
+    if output.is_dir():
+        raise InvalidValueError(f"{output} is a folder; name a new file in it, such as rounds-1.zip")
+    remedy = "choose a new file outside the node's directory"
+    require_spared([consortium_home(home), *node_inputs(home)], [output, _draft_of(output)], remedy)
     if os.path.lexists(output):
         raise ConfigurationError(f"{output} exists, and a move writes over no file; choose another")
     if not output.parent.is_dir():
         raise InvalidValueError(f"there is no folder {output.parent} for {output.name}; make it first")
-    remedy = "choose a file outside the node's directory"
-    require_spared([consortium_home(home), *node_inputs(home)], [output, _draft_of(output)], remedy)
 
 
 def _kept(keep: int | None, config: FederationConfig) -> int:
@@ -200,9 +202,10 @@ def _draft_of(output: Path) -> Path:
 
 
 @contextmanager
-def _drafted(output: Path) -> Iterator[Path]:
+def _drafted(output: Path, earlier: Sequence[Path]) -> Iterator[Path]:
     """Yield where a bundle is written and verified; what a killed move has left there goes first."""
     draft = _draft_of(output)
+    require_spared(earlier, [draft])
     for left in (draft, *draft.parent.glob(f".{escape(draft.name)}.*")):
         left.unlink(missing_ok=True)
     try:
