@@ -287,6 +287,8 @@ class FederationConfig(Document):
             )
         require_range("the number of agreed sizes", len(training.sizes), 0, self.capacity)
         require_optimizable(read_network_basis(self.basis), training, self.task_name, self.gates.step_memory)
+        if self.predecessor is not None and training.optimizer is not None:
+            raise InvalidValueError("a predecessor's model has no state for this optimizer; leave it out")
         if read_network_basis(self.basis).public and (training.top_k < ONE or training.gossip_steps):
             raise InvalidValueError(
                 "members that distil send their predictions whole and do not gossip; leave out top_k and "

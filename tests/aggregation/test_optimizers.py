@@ -140,6 +140,7 @@ def test_weights_saturate_at_what_their_type_and_a_shard_hold():
 
 
 @pytest.mark.torch
+@pytest.mark.slow
 def test_two_hundred_rounds_follow_flowers_strategies_in_both_of_its_apis():
     steps, legacy_tau = generated_steps(200, 22), "0.000000001"
     momentum = {"server_momentum": 0.9, "server_learning_rate": 0.7}

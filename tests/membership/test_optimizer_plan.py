@@ -14,7 +14,10 @@ import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.network_basis import Tensor, Training
+from ledgerfed.protocol.predecessor import Predecessor
+from ledgerfed.simulation.dry_run import NOWHERE
 from ledgerfed.tasks.network.defaults import network_config
 
 PLAIN = tiny_federation()[0]
@@ -113,6 +116,13 @@ def test_a_federation_of_the_last_release_takes_no_optimiser():
     released = replace(PLAIN, rules=None, gates=replace(PLAIN.gates, step_memory=0))
     with pytest.raises(InvalidValueError, match="optimizer needs rules 7"):
         applied(released, optimizer="fedavgm")
+
+
+def test_a_successor_takes_no_optimiser():
+    model, reputations = encode_model(PLAIN.genesis_model()), (PLAIN.genesis_reputation,) * 4
+    successor = replace(PLAIN, predecessor=Predecessor(NOWHERE, bytes(32), 4, model, reputations))
+    with pytest.raises(InvalidValueError, match="no state for this optimizer"):
+        applied(successor, optimizer="fedavgm")
 
 
 class Listening(TinyClient):
