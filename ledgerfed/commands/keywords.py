@@ -146,6 +146,13 @@ class ClientKeywords(TypedDict, total=False):
             "own. Statistics: a public bound on your rows."
         ),
     ]
+    mlflow: Annotated[
+        str | None,
+        Option(
+            "Send the client's metrics to this MLflow server, or to sqlite:///FILE; `off` ends that.",
+            settings={"metavar": "URI"},
+        ),
+    ]
 
 
 class PlanKeywords(TypedDict, total=False):

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.tracking_uri import OFF, checked_tracking_uri, resolved_tracking_uri
 from ledgerfed.protocol.sizes import require_size
 
 TRANSFORMER: Final = "transformer"
@@ -33,6 +34,7 @@ class OwnClient:
     interpreter `python`, in the folder `workdir`, for at most `time_limit` seconds a call. `options` are the
     keywords of the function that makes it, and `config` is given to its methods, as a Flower server's is.
     `public` is the member's copy of the data set for distillation. `size` is what it states as its size.
+    `mlflow` is the URI of the tracker that gets the client's metrics, or `off`.
     """
 
     client: str | None = None
@@ -43,6 +45,7 @@ class OwnClient:
     workdir: str | None = None
     public: str | None = None
     size: int | None = None
+    mlflow: str | None = None
 
     def __post_init__(self) -> None:
         for name in _TEXTS:
@@ -54,6 +57,8 @@ class OwnClient:
                 f"client names a file or module and an object in it, such as client.py:make_client; got "
                 f"{self.client!r}"
             )
+        if self.mlflow not in (None, OFF):
+            checked_tracking_uri(self.mlflow)
         limit = self.time_limit
         if limit is not None and not (type(limit) in (int, float) and 0 < limit < 1e6):
             raise InvalidValueError(f"time_limit is a number of seconds below a million, got {limit!r}")
@@ -75,11 +80,12 @@ class OwnClient:
         config: Mapping[str, Any] | None,
         public: str | os.PathLike[str] | None,
         size: int | None = None,
+        mlflow: str | None = None,
     ) -> OwnClient:
         """Return what the arguments of a command say; paths among the `options` become texts."""
         given = {k: os.fspath(v) if isinstance(v, os.PathLike) else v for k, v in (options or {}).items()}
         python, public = (None if path is None else os.fspath(path) for path in (python, public))
-        return cls(client, python, time_limit, given, config or {}, None, public, size)
+        return cls(client, python, time_limit, given, config or {}, None, public, size, mlflow)
 
     @property
     def is_empty(self) -> bool:
@@ -117,7 +123,8 @@ class OwnClient:
         if self.spec is not None or workdir is not None:
             workdir = absolute(workdir or ".")
         public = self.public and absolute(self.public)
-        return replace(self, client=client, python=python, workdir=workdir, public=public)
+        mlflow = self.mlflow and resolved_tracking_uri(self.mlflow, base)
+        return replace(self, client=client, python=python, workdir=workdir, public=public, mlflow=mlflow)
 
     def changed(self, by: OwnClient) -> OwnClient:
         """Return the settings with those that `by` sets; another client gets none of the earlier options."""

@@ -49,7 +49,7 @@ NODE_PORT, CHAIN_PORT = 1, 2
 BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
 _LATER: Final = (
-    *("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet", "client"),
+    *("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet", "client", "mlflow"),
     "size",
 )
 """Fields that earlier releases refuse; these still open a directory that needs none of them."""

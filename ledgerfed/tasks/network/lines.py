@@ -46,6 +46,7 @@ _OF_CLIENT: Final = {
     "time_limit": "seconds for each call of the client; then its process is ended",
     "workdir": "the folder in which it runs",
     "public": "members distil on this data set; each has its own copy, and partners learn its hash",
+    "mlflow": "the MLflow server or SQLite file that gets your client's metrics",
     "size": "your number of training examples, which all members see; after the founding a vote changes it",
 }
 _OF_NODE: Final = (

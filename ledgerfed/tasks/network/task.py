@@ -28,6 +28,7 @@ from ledgerfed.tasks.network.lines import (
 )
 from ledgerfed.tasks.network.own_learners import Learners, client_learners, client_worker, require_own_client
 from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
+from ledgerfed.tasks.network.tracking import require_mlflow
 from ledgerfed.tasks.network.vector_task import VectorTask, decisions_of
 
 
@@ -76,6 +77,7 @@ class NetworkTraining(VectorTask):
 
     def check(self, site: Site, settings: NetworkDecisions) -> None:
         basis = settings.require_basis()
+        require_mlflow(site.client.mlflow)
         site.tell("model", f"{settings.name!r} trains {model_in_words(basis)}")
         with self.learners(self.newcomer(site, settings), settings.name, basis):
             site.tell("client", "your client fits it")
@@ -110,6 +112,7 @@ class NetworkTraining(VectorTask):
         """Try a changed client first, so that a mistake does not replace the one that the directory keeps."""
         changed, basis = replace(site, client=site.client.changed(changes)), read_network_basis(config.basis)
         self.require_suitable(changed, config.name, basis)
+        require_mlflow(changed.client.mlflow)
         was_tried = site.client.is_empty or site.client == changed.client  # a newcomer's, before it asked
         if not was_tried:
             with self.learners(changed, config.name, basis):

@@ -1,19 +1,22 @@
-"""Sends the metrics of rounds to MLflow, from a thread of its own.
+"""Sends the metrics of rounds to MLflow, through a process of its own (`mlflow_main`).
 
 Rules:
-- MLflow is imported only here, with its telemetry switched off, and is given one URI;
-- a run is found again by its tag, so a restarted node continues its own;
+- MLflow runs with its telemetry switched off, and is given one URI;
 - a tracker that fails or hangs costs no round. That is said, and what waits is sent with the next metrics.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import re
+import subprocess
+import sys
 import threading
 import time
 from collections import deque
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
@@ -24,7 +27,6 @@ from ledgerfed.errors import ConfigurationError, shown_url, without_secrets
 from ledgerfed.membership.tracking_uri import OFF, checked_tracking_uri, resolved_tracking_uri
 
 NEEDS_MLFLOW: Final = "tracking needs MLflow; install ledgerfed with the extra `mlflow`, or leave mlflow out"
-RUN_TAG: Final = "ledgerfed.run"
 MOST_WAITING: Final = 10_000
 PATIENCE: Final = 30.0
 """Seconds without an answer after which a tracker counts as silent, and the end no longer waits for it."""
@@ -40,13 +42,10 @@ class TrackedRun:
     name: str
     parent: TrackedRun | None = None
 
-
-@dataclass(frozen=True, slots=True)
-class _Step:
-    run: TrackedRun
-    number: int
-    milliseconds: int
-    values: Mapping[str, float]
+    @property
+    def lineage(self) -> list[tuple[str, str]]:
+        """Key and name of its parents, then its own."""
+        return [*(self.parent.lineage if self.parent else ()), (self.key, self.name)]
 
 
 def require_mlflow(uri: str | None) -> None:
@@ -67,16 +66,14 @@ class Tracker:
         """Begin the thread; InvalidValueError: the URI is none. ConfigurationError: MLflow is missing."""
         self._uri = resolved_tracking_uri(checked_tracking_uri(uri), Path.cwd())
         require_mlflow(uri)
-        os.environ["MLFLOW_DISABLE_TELEMETRY"] = "true"
         self._experiment = experiment
         self._say = say
-        self._waiting: deque[_Step] = deque()
+        self._waiting: deque[dict[str, Any]] = deque()
         self._wake = threading.Event()
         self._is_closing = False
-        self._has_failed = False
+        self._is_given_up = False
         self._asked_at: float | None = None
-        self._client: Any = None
-        self._run_ids: dict[TrackedRun, str] = {}
+        self._process: subprocess.Popen[bytes] | None = None
         self._thread = threading.Thread(target=self._work, name="mlflow", daemon=True)
         self._thread.start()
 
@@ -88,7 +85,10 @@ class Tracker:
             self._tell(f"gets no newer metrics while {MOST_WAITING:,} wait; `history()` has them")
         elif values:
             named = {tracked_name(stage, name)[:250]: value for name, value in values.items()}
-            self._waiting.append(_Step(run, number, round(time.time() * 1000), named))
+            now = round(time.time() * 1000)
+            self._waiting.append(
+                {"lineage": run.lineage, "step": number, "milliseconds": now, "values": named}
+            )
         self._wake.set()
 
     def close(self) -> None:
@@ -97,7 +97,12 @@ class Tracker:
         self._wake.set()
         while self._thread.is_alive() and self._silence() <= PATIENCE:
             self._thread.join(0.1)
-        if numbers := [step.number for step in self._waiting.copy()]:
+        self._is_given_up = True
+        if self._process is not None:
+            with suppress(BrokenPipeError), self._process as process:  # closes its pipes, and waits for it
+                process.kill()
+                self._thread.join()
+        if numbers := [request["step"] for request in self._waiting]:
             self._tell(f"lacks metrics from round {min(numbers)} on; `history()` has them")
 
     def _silence(self) -> float:
@@ -107,52 +112,54 @@ class Tracker:
         self._say(f"MLflow at {shown_url(self._uri)} {what}")
 
     def _work(self) -> None:
-        is_last = False
+        has_failed = is_last = False
         while not is_last:
             self._wake.wait()
             self._wake.clear()
             is_last = self._is_closing
-            try:
-                self._deliver(ends_runs=is_last)
-            except Exception as error:  # noqa: BLE001 - MLflow raises those of its drivers, too
-                if not self._has_failed:
-                    cause = visible(without_secrets(" ".join(str(error).split()), self._uri))[:200]
-                    self._tell(f"fails, and the rounds go on; check that address: {cause}")
-                self._has_failed = True
-            else:
-                self._has_failed = False
-            self._asked_at = None
+            failure = self._deliver(ends_runs=is_last)
+            if failure is not None and not has_failed and not self._is_given_up:
+                cause = visible(without_secrets(" ".join(failure.split()), self._uri))[:300]
+                self._tell(f"fails, and the rounds go on; check that address: {cause}")
+            has_failed = failure is not None
 
-    def _deliver(self, *, ends_runs: bool) -> None:
-        from mlflow import MlflowClient
-        from mlflow.entities import Metric
-
+    def _deliver(self, *, ends_runs: bool) -> str | None:
+        """Send what waits; return why that has failed, or None."""
         while self._waiting:
-            self._asked_at = time.monotonic()
-            self._client = self._client or MlflowClient(self._uri, registry_uri=self._uri)
-            step = self._waiting[0]
-            metrics = [
-                Metric(name, value, step.milliseconds, step.number) for name, value in step.values.items()
-            ]
-            self._client.log_batch(self._run_id(step.run), metrics, synchronous=True)
+            if (failure := self._ask(self._waiting[0])) is not None:
+                return failure
             self._waiting.popleft()
-        for run_id in self._run_ids.values() if ends_runs else ():
-            self._asked_at = time.monotonic()
-            self._client.update_run(run_id, status="FINISHED")
+        return self._ask({}) if ends_runs and self._process is not None else None
 
-    def _run_id(self, run: TrackedRun) -> str:
-        if run in self._run_ids:
-            return self._run_ids[run]
-        client = self._client
-        known = client.get_experiment_by_name(self._experiment)
-        experiment = known.experiment_id if known else client.create_experiment(self._experiment)
-        if earlier := client.search_runs([experiment], f"tags.`{RUN_TAG}` = '{run.key}'", max_results=1):
-            found = earlier[0]
-            client.update_run(found.info.run_id, status="RUNNING")
-        else:
-            tags = {RUN_TAG: run.key}
-            if run.parent is not None:
-                tags["mlflow.parentRunId"] = self._run_id(run.parent)
-            found = client.create_run(experiment, tags=tags, run_name=run.name)
-        self._run_ids[run] = str(found.info.run_id)
-        return self._run_ids[run]
+    def _ask(self, request: Mapping[str, Any]) -> str | None:
+        if self._is_given_up:
+            return "it was given up"
+        self._asked_at = time.monotonic()
+        try:
+            lines = [request]
+            if self._process is None or self._process.poll() is not None:
+                self._process = _started()
+                lines.insert(0, {"uri": self._uri, "experiment": self._experiment})
+            assert self._process.stdin is not None
+            assert self._process.stdout is not None
+            self._process.stdin.writelines(json.dumps(line).encode() + b"\n" for line in lines)
+            self._process.stdin.flush()
+            answer = self._process.stdout.readline()
+            failure: str | None = json.loads(answer) if answer else "the process that talks to it has ended"
+        except OSError as error:
+            failure = f"the process that talks to it is not running: {error.strerror}"
+        self._asked_at = None
+        return failure
+
+
+def _started() -> subprocess.Popen[bytes]:
+    """Start the process; MLflow's own retries take minutes, during which nobody would hear of a failure."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("LEDGERFED_")}
+    return subprocess.Popen(
+        [sys.executable, "-P", "-m", f"{__package__}.mlflow_main"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        env={"MLFLOW_HTTP_REQUEST_MAX_RETRIES": "1", **inherited, "MLFLOW_DISABLE_TELEMETRY": "true"},
+        start_new_session=True,  # Ctrl-C reaches the node, which then ends the runs
+    )

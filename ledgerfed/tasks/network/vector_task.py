@@ -34,7 +34,7 @@ from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork
 from ledgerfed.tasks.network.lines import network_text, without_rounds
 from ledgerfed.tasks.network.member import kept_blobs, open_network
-from ledgerfed.tasks.network.metrics import MetricsLog
+from ledgerfed.tasks.network.member_metrics import member_metrics
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.record import NetworkRecord
 from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
@@ -134,10 +134,11 @@ class VectorTask(Task):
     def learner(self, site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
         site = replace(site, source=site.source.resolved(), modalities=resolved_places(site.modalities))
         client = replace(site.client, config={**site.client.config, **proximal_keys(config.training)})
-        with self.learners(
-            replace(site, client=client), config.name, read_network_basis(config.basis)
-        ) as learners:
-            metrics = MetricsLog(site.home)
+        basis = read_network_basis(config.basis)
+        with (
+            member_metrics(site) as metrics,
+            self.learners(replace(site, client=client), config.name, basis) as learners,
+        ):
             yield lambda node: NodeNetwork(node, Gossiping(node, learners.trainer), learners.scorer, metrics)
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
