@@ -12,6 +12,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.jobs import default_jobs, pool
+from ledgerfed.cli.network_history import show_history
 from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
@@ -72,12 +73,19 @@ def models(
     round_number: Annotated[
         int | None, typer.Option("--round", min=0, help="With --export: that round's; default: the last.")
     ] = None,
+    history: Annotated[
+        bool,
+        typer.Option(
+            "--history", help="Network: your client's metrics by round; --export writes them as a table."
+        ),
+    ] = False,
 ) -> None:
     """List the model families, and show which were selected.
 
     For a node's directory or for tables, it shows each series' models with their weights, validation errors
     and parameters. The node may be running. The options from --family on are for tables. For a network it
-    lists the certified models, and exports their weights. For risks it exports the global model.
+    lists the certified models, and exports their weights or your metrics. For risks it exports the global
+    model.
 
     Example: ledgerfed models
 
@@ -87,6 +95,8 @@ def models(
 
     Example: ledgerfed models --export weights.safetensors
 
+    Example: ledgerfed models --history --export metrics.csv
+
     Example: ledgerfed models --export model.json --round 5
     """
     from ledgerfed.membership.modality_tables import named_places
@@ -95,6 +105,10 @@ def models(
     if files and directory is None and len(files) == 1 and _is_node(files[0]):
         directory, files = files[0], []
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    if history and (files or (series, steps, round_number) != (None, None, None)):
+        raise ConfigurationError(
+            "--history shows all rounds of a node's network; name no tables, --series, --horizon or --round"
+        )
     if round_number is not None and export is None:
         raise ConfigurationError("--round belongs to --export; add --export FILE")
     if files and export is not None:
@@ -126,6 +140,9 @@ def models(
         from ledgerfed.runtime.storage.inputs import node_inputs
 
         require_spared(node_inputs(node), [export])
+    if history:
+        show_history(node, export, as_json=as_json)
+        return
     asks_for_node = (directory, export, series, steps) != (None, None, None, None)
     if asks_for_node:
         _require_built_in(node)

@@ -124,6 +124,11 @@ def apart_from(taken: Collection[str], name: str) -> str:
     return name
 
 
+def encodable(name: str) -> str:
+    """Return a name that UTF-8 can hold: a lone surrogate becomes its escape."""
+    return name.encode(errors="backslashreplace").decode()
+
+
 def in_json(value: float) -> float | str:
     """Return a number as JSON can hold it; `float` reads "NaN", "Infinity" and "-Infinity" back."""
     if math.isfinite(value):

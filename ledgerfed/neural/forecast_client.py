@@ -47,7 +47,7 @@ class ForecastClient:
     def fit(
         self, parameters: Sequence[Singles], config: Mapping[str, Any]
     ) -> tuple[list[Singles], int, dict[str, float]]:
-        """Return the weights after a round's steps on the training windows, and the number of these."""
+        """Return the weights after a round's steps, the number of training windows, and the mean loss."""
         number = int(config["server_round"])
         windows, schedule = self._windows(number), self._schedule
         self._load(parameters)
@@ -57,13 +57,16 @@ class ForecastClient:
             {"params": [one for one in weights if one.ndim == 1], "weight_decay": 0.0},
         ]
         optimiser = torch.optim.AdamW(groups, schedule.rate(number), fused=True)
+        losses = []
         for _ in range(schedule.steps):
             optimiser.zero_grad()
             batch = windows.batch(rng.choice(windows.training, schedule.batch_size))
             batch.inputs[TARGET] += NOISE * rng.standard_normal(batch.inputs[TARGET].shape, np.float32)
-            self._loss(batch).backward()
+            loss = self._loss(batch)
+            loss.backward()
+            losses.append(loss.item())
             optimiser.step()
-        return self.get_parameters(config), len(windows.training), {}
+        return self.get_parameters(config), len(windows.training), {"loss": float(np.mean(losses))}
 
     def evaluate(
         self, parameters: Sequence[Singles], config: Mapping[str, Any]

@@ -54,7 +54,10 @@ class RiskClient:
     def fit(
         self, parameters: Sequence[Any], config: Mapping[str, Any]
     ) -> tuple[list[Samples], int, dict[str, float]]:
-        """Return the weights after a round's steps on the training cases, and the number of these."""
+        """Return the weights after a round's steps on the training cases, their number, and the mean loss.
+
+        That loss is of cases in which events are oversampled, so it does not compare with that of `evaluate`.
+        """
         number, schedule = int(config["server_round"]), self._schedule
         training, rng = self._split(number)[0], np.random.default_rng([self._seed, number])
         rows, weights = training.cohort.rows(self._basis), [*self._module.parameters()]
@@ -62,14 +65,17 @@ class RiskClient:
         chances = np.where(training.cohort.y > 0, factor, 1.0)
         self._load(parameters)
         optimiser = torch.optim.SGD(weights, schedule.rate(-(-number // _PACE)), fused=True)
+        losses = []
         for batch in rng.choice(
             len(chances), (schedule.steps, schedule.batch_size), p=chances / chances.sum()
         ):
             optimiser.zero_grad()
-            self._loss(_augmented(selected(training.inputs, batch), rng), rows[batch], log(factor)).backward()
+            loss = self._loss(_augmented(selected(training.inputs, batch), rng), rows[batch], log(factor))
+            loss.backward()
+            losses.append(loss.item())
             torch.nn.utils.clip_grad_norm_(weights, 1.0, foreach=True)
             optimiser.step()
-        return self.get_parameters(config), len(chances), {}
+        return self.get_parameters(config), len(chances), {"loss": float(np.mean(losses))}
 
     def evaluate(
         self, parameters: Sequence[Any], config: Mapping[str, Any]

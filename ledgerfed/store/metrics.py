@@ -19,12 +19,13 @@ from typing import Final
 
 from ledgerfed.errors import StoreError
 from ledgerfed.files import sync_file, write_whole
-from ledgerfed.measures.round_metrics import STAGES, RoundMetrics, in_json
+from ledgerfed.measures.round_metrics import STAGES, RoundMetrics, encodable, in_json
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.versions import Format
 
 METRICS: Final = "metrics.jsonl"
 FORMAT: Final = Format("metrics", 1)
+_HEAD: Final = json.dumps({"format": FORMAT.name}).encode() + b"\n"
 _LARGEST_COUNT: Final = 1 << 63
 
 
@@ -36,16 +37,23 @@ class StoredMetrics:
     notes: tuple[str, ...] = ()
 
 
-def read_metrics(directory: Path) -> StoredMetrics:
+def read_metrics(directory: Path, *, last_bytes: int | None = None) -> StoredMetrics:
     """Return what a directory keeps, also while its node writes; nothing if it has no such file.
 
+    With `last_bytes`, only the first line and the whole lines in so much of the file's end are read.
     Raises:
         NewerVersionError: a later release wrote the file.
         StoreError: it cannot be opened.
     """
     path = directory / METRICS
     try:
-        *lines, _unfinished = path.read_bytes().split(b"\n")
+        with path.open("rb") as file:
+            head = file.readline()
+            start = 0 if last_bytes is None else os.fstat(file.fileno()).st_size - last_bytes
+            if start > len(head):
+                file.seek(start - 1)
+                file.readline()
+            *lines, _unfinished = (head + file.read()).split(b"\n")
     except FileNotFoundError:
         return StoredMetrics()
     except OSError as error:
@@ -80,6 +88,8 @@ def append_metrics(directory: Path, entry: RoundMetrics) -> int:
             file.seek(0)
             file.seek(file.read().rfind(b"\n") + 1)
             file.truncate()
+        if not file.tell():
+            file.write(_HEAD)
         file.write(_line(entry))
         sync_file(file)
         return file.tell()
@@ -87,8 +97,7 @@ def append_metrics(directory: Path, entry: RoundMetrics) -> int:
 
 def replace_metrics(directory: Path, entries: Iterable[RoundMetrics]) -> None:
     """Write the file anew in one step; OSError: the disk refuses, and nothing has changed."""
-    head = json.dumps({"format": FORMAT.name}).encode() + b"\n"
-    write_whole(directory / METRICS, [head, *map(_line, entries)], private=True)
+    write_whole(directory / METRICS, [_HEAD, *map(_line, entries)], private=True)
 
 
 def _line(entry: RoundMetrics) -> bytes:
@@ -123,5 +132,5 @@ def _entry(
         stage=stage,
         model=from_hex("a model", model, 32),
         examples=examples,
-        values={name: float(value) for name, value in values.items()},
+        values={encodable(name): float(value) for name, value in values.items()},
     )

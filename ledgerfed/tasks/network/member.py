@@ -157,12 +157,13 @@ class NetworkMember(WithoutWithdrawals):
 
         A simulation's workspace has every member's, and `mean` weights them by their examples.
         """
-        kept = self._metrics()
+        kept = self.stored_metrics()
         for note in kept.notes:
             warnings.warn(note, stacklevel=2)
         return history_table(kept.entries, self._file().names, mean=mean)
 
-    def _metrics(self) -> StoredMetrics:
+    def stored_metrics(self) -> StoredMetrics:
+        """Return the entries behind `history`, and what could not be read."""
         stored = read_metrics(self.directory)
         certified = {one.round: one.model for one in self.manifests()}
         return StoredMetrics(tuple(standing(stored.entries, self.model(0).hash(), certified)), stored.notes)

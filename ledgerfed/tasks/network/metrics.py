@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.measures.round_metrics import EVALUATE, FIT, LOSS, RoundMetrics, apart_from
+from ledgerfed.measures.round_metrics import EVALUATE, FIT, LOSS, RoundMetrics, apart_from, encodable
 from ledgerfed.neural.learner import Evaluated, Trained
 from ledgerfed.training.task import RoundStart
 
@@ -139,7 +139,7 @@ class MetricsLog:
                 )
             else:
                 known.add(name)
-                values[name] = float(value)
+                values[encodable(name)] = float(value)
         return replace(entry, values=values)
 
     def _store(self, directory: Path, entry: RoundMetrics) -> None:

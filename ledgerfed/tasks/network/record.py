@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
-from ledgerfed.files import write_whole
 from ledgerfed.node import NodeAgent, Progress
-from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.progress import round_in_words
 from ledgerfed.runtime.task import Recorder, Seat
-from ledgerfed.tasks.network.files import CERTIFIED
+from ledgerfed.tasks.network.files import note_certified
 from ledgerfed.tasks.network.member import certified_in
 from ledgerfed.tasks.network.size_notes import SizeNotes
 
@@ -34,8 +31,7 @@ class NetworkRecord:
         """Make a certified round the last one; after a fork, later ones are forgotten."""
         earlier = {number: digest for number, digest in self._manifests.items() if number < manifest.round}
         self._manifests = earlier | {manifest.round: manifest.hash()}
-        document = {number: to_hex(digest) for number, digest in self._manifests.items()}
-        write_whole(self._home / CERTIFIED, json.dumps(document, indent=1).encode(), private=True)
+        note_certified(self._home, self._manifests)
         if self._results is not None:
             self._results.after_round(manifest)
         else:

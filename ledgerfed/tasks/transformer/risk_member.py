@@ -141,6 +141,10 @@ class TransformerRiskMember(Withdrawing):
         """Return the certified rounds: the model, and the admitted and refused members."""
         return self._weights.rounds()
 
+    def history(self) -> pd.DataFrame:
+        """Return the member's training and held-out loss, a row for each round and stage."""
+        return self._weights.history()
+
     def _examples(self) -> Examples:
         data = self.data
         work = work_in(self.directory, self.tell)

@@ -48,6 +48,7 @@ from ledgerfed.tasks.risk.member import require_risk_node
 from ledgerfed.tasks.risk.settings import RiskPlan
 from ledgerfed.tasks.risk.task import refuse_family
 from ledgerfed.tasks.transformer import data_use
+from ledgerfed.tasks.transformer.forecast_member import TransformerForecastMember
 from ledgerfed.tasks.transformer.founding import file_lines, read_file, transformer_founder, used_places
 from ledgerfed.tasks.transformer.inputs import inputs_for
 from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
@@ -173,7 +174,7 @@ class TransformerTraining(NetworkTraining):
 
     def open(self, home: Path) -> object:
         if not is_risk(home):
-            return open_node(home)
+            return TransformerForecastMember(home, open_node(home).data)
         require_risk_node(home)
         return TransformerRiskMember(home)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
@@ -18,6 +18,9 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.training.task import SatOut
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 
 @dataclass(frozen=True, eq=False)
@@ -66,6 +69,11 @@ class Played:
             trained(panel, self.basis, self.ahead, self.shared, self.family_of(panel.name))
             for panel in self.panels
         )
+
+    def history(self, *, mean: bool = False) -> pd.DataFrame:
+        """Return the members' losses by round; InvalidValueError: the model is linear."""
+        del mean
+        raise InvalidValueError('only a network has learning curves; give client="transformer" to simulate')
 
     def save(self, path: Path) -> None:
         """Write the certified weights as safetensors; InvalidValueError: the model is linear."""

@@ -370,6 +370,13 @@ class Simulation:
             {name: [row[place] for row in found] for place, name in enumerate(names)}
         )
 
+    def history(self, *, mean: bool = False) -> Any:
+        """Return the Transformer's training and held-out loss by round and member, as a pandas frame.
+
+        `mean` weights the members' losses by their examples. InvalidValueError: no Transformer was trained.
+        """
+        return self._played.history(mean=mean)
+
     def save(self, path: str | Path) -> None:
         """Write the certified Transformer as safetensors, for `load_transformer`.
 

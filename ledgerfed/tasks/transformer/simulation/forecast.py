@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -16,6 +16,7 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.network import Shared, linear_part
 from ledgerfed.forecasting.training.update import UpdateMaker
+from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.export import write_safetensors
 from ledgerfed.neural.forecast_model import ForecastTransformer
@@ -32,9 +33,13 @@ from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task, seats_among
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
+from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 ROUNDS: Final = 20
 
@@ -46,6 +51,7 @@ class PlayedNetwork(Played):
     plan: ForecastPlan
     network: NetworkBasis
     read: ReadShard
+    metrics: Sequence[RoundMetrics] = ()
 
     @property
     def shared(self) -> Shared:
@@ -53,6 +59,10 @@ class PlayedNetwork(Played):
         if not self.decided:
             return linear_part(None, self.basis)
         return ForecastTransformer(self.plan, read_model(self.network, self.model, self.read))
+
+    def history(self, *, mean: bool = False) -> pd.DataFrame:
+        """Return the losses of the members that trained, by round."""
+        return history_table(self.metrics, self.names, mean=mean)
 
     def save(self, path: Path) -> None:
         """Write the last certified weights as safetensors; InvalidValueError: there are none."""
@@ -112,6 +122,7 @@ def play_transformer(
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
     notes += caveats(run.config) if is_possible else ()
+    certified = {one.round: one.model for one in record.decided}
     return PlayedNetwork(
         names=names,
         panels=tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),
@@ -126,6 +137,7 @@ def play_transformer(
         plan=plan,
         network=network,
         read=record.shards.get,
+        metrics=standing(run.metrics.entries(), run.models[0].hash(), certified),
     )
 
 

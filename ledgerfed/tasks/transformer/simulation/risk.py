@@ -14,6 +14,7 @@ import pandas as pd
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
 from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.measures.round_metrics import standing
 from ledgerfed.modalities.read import Data
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.clients import ClientLearner, found
@@ -37,6 +38,7 @@ from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
+from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
@@ -313,6 +315,13 @@ class RiskTransformerSimulation:
             for v in one.verdicts
         ]
         return pd.DataFrame(rows, columns=["round", "member", "reason", "weight", "model"])
+
+    def history(self, *, mean: bool = False) -> pd.DataFrame:
+        """Return each member's training and held-out loss by round; `mean` weights them by examples."""
+        run = self._played.run
+        certified = {one.round: one.model for one in self._played.decided}
+        metrics = standing(run.metrics.entries(), run.models[0].hash(), certified)
+        return history_table(metrics, self.members, mean=mean)
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write the last certified weights as safetensors."""
