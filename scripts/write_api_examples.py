@@ -21,6 +21,7 @@ from ledgerfed_api.routes.risks import EXAMPLE
 from support import served_studies, shown_studies
 from support.forecasting_member import forecasting_member
 from support.network_walk import NetworkWalk, genesis_of
+from support.reported_metrics import report
 from support.risk_walk import converged_walk, index
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 from support.sum_walk import eventful_sums
@@ -125,9 +126,16 @@ def _of_sums() -> dict[str, Response]:
 
 def _of_networks() -> dict[str, Response]:
     with tempfile.TemporaryDirectory() as directory, open_store(Path(directory)) as store:
-        (walk := NetworkWalk(genesis_of((Tensor("weight", (4, 6)), Tensor("bias", (6,)))))).index(store)
-        with TestClient(create_app(Settings(workspace=Path(directory)))) as client:
-            return {"getNetwork": client.get(f"/v1/federations/0x{walk.federation.contract.hex()}/network")}
+        walk = NetworkWalk(genesis_of((Tensor("weight", (4, 6)), Tensor("bias", (6,)))))
+        walk.run_round()
+        walk.index(store)
+        report(walk, Path(directory))
+        key = {"Authorization": f"Bearer {admit(Path(directory), 'examples')}"}
+        with TestClient(create_app(Settings(workspace=Path(directory))), headers=key) as client:
+            return {
+                "getNetwork": client.get(f"/v1/federations/0x{walk.federation.contract.hex()}/network"),
+                "listHistory": client.get("/v1/history"),
+            }
 
 
 def _of_a_study() -> dict[str, Response]:

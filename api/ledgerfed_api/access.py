@@ -36,12 +36,21 @@ def require_home(request: Request, what: str = "forecasts") -> None:
 
 def require_reader(request: Request, directory: Path, what: str) -> None:
     """As `require_home`, but a reader's key will do; a browser sends none by itself, whatever page asks."""
+    if is_reader(request, directory):
+        return
     scope = key_scope(request, directory)
     if scope is not None and not scope.covers(directory):
         raise OutOfScopeError(OUT_OF_SCOPE)
+    require_home(request, what)
+
+
+def is_reader(request: Request, directory: Path) -> bool:
+    """Return whether `require_reader` lets a request see the member's own results in a directory."""
+    scope = key_scope(request, directory)
+    if scope is None:
+        return is_at_home(request)
     is_bearer = request.headers.get("authorization", "").lower().startswith("bearer ")
-    if scope is None or not is_bearer:
-        require_home(request, what)
+    return scope.covers(directory) and (is_bearer or is_at_home(request))
 
 
 def may_read(request: Request, directory: Path) -> bool:

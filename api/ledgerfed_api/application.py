@@ -23,6 +23,7 @@ from ledgerfed_api.own_risks import OwnRisks
 from ledgerfed_api.routes import (
     epochs,
     federations,
+    history,
     live,
     metrics,
     models,
@@ -114,6 +115,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         risk_models,
         risks,
         networks,
+        history,
         results,
         sums,
         proofs,

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from ledgerfed.audit.networks import Design
-from ledgerfed.errors import NotFoundError
+from ledgerfed.consensus.finish import Finish, finish_of
+from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed_api.view import View
@@ -23,6 +24,19 @@ def design_of(view: View, epoch: int) -> Design:
     require_network(view)
     hashes = (one.config_hash for one in view.state.epochs[: epoch + 1])
     return Design(tuple(view.configuration(digest) for digest in hashes if view.store.blobs.has(digest)))
+
+
+def training_finish(view: View) -> Finish | None:
+    """Return how a network's training has ended; None while it goes on, or its documents cannot be read."""
+    certified = view.state.certified
+    if view.network is None or not certified:
+        return None
+    try:
+        config = view.configuration(view.state.epoch.config_hash)
+        last = view.manifest(certified[-1].manifest)
+    except (NotFoundError, StoreError):  # the round's own page says why
+        return None
+    return finish_of(config, [done.round for done in certified], last)
 
 
 def has_weights(view: View, model: GlobalModel) -> bool:

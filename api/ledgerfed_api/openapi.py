@@ -22,7 +22,7 @@ TAGS = [
     {"name": "models", "description": "Global models in exact integers"},
     {"name": "forecasts", "description": "A member's own forecasts, with prediction intervals"},
     {"name": "risk", "description": "Risk federations: odds ratios, validation, and a member's own risks"},
-    {"name": "networks", "description": "Federations that train a network: tensors, rule and weights"},
+    {"name": "networks", "description": "Federations that train a network: tensors, weights and metrics"},
     {"name": "results", "description": "Federations that run a plan: Table 1, survival curves and fits"},
     {"name": "sums", "description": "Federations that hide updates: rosters, faults and the privacy budget"},
     {"name": "proofs", "description": "Merkle proofs against what stands on chain"},
@@ -30,7 +30,7 @@ TAGS = [
     {"name": "operation", "description": "Health of this server, and its problem codes"},
     {"name": "dashboard", "description": "The pages for people, and their files"},
 ]
-_OWN = ("/v1/forecasts", "/v1/risks")
+_OWN = ("/v1/forecasts", "/v1/risks", "/v1/history")
 """What is the member's own: for others without a key, there is no such resource."""
 _KEY = {"type": "http", "scheme": "bearer", "description": "A key from `ledgerfed key reader NAME`"}
 _ITSELF = {

@@ -87,7 +87,7 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
             ("admitted", "rejected", "drift", "stabilised", "aggregation", "scorers", "fit", "sum")
         )
         return schemas.Round(**_round_fields(view, found), **nothing, fallen=fell)
-    refused = [v for v in decided.verdicts if not v.admitted]
+    refused = [v for v in decided.verdicts if v.is_left_out]
     opened, is_weighed = sum_of(view, found), not (decided.fit or decided.sums)
     has_drift = view.config is None or scheme_of(view.config).has_drift
     return schemas.Round(

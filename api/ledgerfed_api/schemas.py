@@ -24,7 +24,7 @@ Task = Literal["forecast", "risk", "network", "statistics"]
 Mode = Literal["open", "secure-sum"]
 _STANDING = (
     "missing: no update came, or too few of its shares, as after a crash; refused: it failed a check; "
-    "breach: a fault is proven"
+    "breach: a fault is proven; not-drawn: no update was due"
 )
 
 
@@ -551,6 +551,9 @@ class Tensor(Schema):
     shape: list[int]
     dtype: str
     trained: bool = Field(description="False if it is not floating-point: it keeps the founder's values")
+    statistic: Literal["mean", "variance"] | None = Field(
+        default=None, description="Of a running statistic, such as batch norm keeps"
+    )
 
 
 class Layout(Schema):
@@ -564,7 +567,10 @@ class Layout(Schema):
 class ShardedModel(Layout):
     """A network's model; rounds/{round_id}/weights has its values."""
 
-    shards: list[Hash] = Field(description="The keccak-256 of each shard, in order")
+    shards: list[Hash] = Field(
+        description="The keccak-256 of each shard: the weights in order, then a server optimiser's state and "
+        "samples of the last steps, if the federation keeps them"
+    )
 
 
 class Network(Layout):
@@ -579,12 +585,32 @@ class Network(Layout):
     gossip_steps: int = Field(description="Averagings with neighbours before a certified round; not audited")
     stale_rounds: int = Field(description="By how many models an update's base may be older than its round's")
     stale_discount: Q16 = Field(description="The factor that discounts it for each of them; 65536 is 1")
+    sizes: list[int] = Field(default=[], description="The members' agreed sizes by registry index; 0: none")
+    rounds: int = Field(default=0, description="It is finished after so many certified rounds; 0: never")
+    patience: int = Field(default=0, description="Or when most losses have not fallen for so many; 0: never")
+    fraction: Q16 = Field(
+        default=65536, description="The share of members that trains in a round; 65536 is all"
+    )
+    optimizer: dict[str, str] | None = Field(
+        default=None, description="The server optimiser's `name`, and its numbers as text; null for FedAvg"
+    )
+    proximal_mu: str = Field(default="0", description="The weight of FedProx's term, as decimal text")
+    pinned: Hash | None = Field(default=None, description="The SHA-256 of frozen weights that do not travel")
     covered: str = Field(description="What an audit checks")
     not_covered: list[str] = Field(description="What no audit can check")
 
 
+class NetworkFinish(Schema):
+    """Why a training has ended; an epoch with more `rounds` or `patience` resumes it."""
+
+    round: int = Field(description="The last certified round")
+    best_round: int | None = Field(description="After an early stop, that of the median member's lowest loss")
+    reason: str
+
+
 class NetworkAnswer(Schema):
     network: Network
+    finish: NetworkFinish | None = Field(default=None, description="Null while rounds follow each other")
     meta: Meta
 
 

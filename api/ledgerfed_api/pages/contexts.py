@@ -18,7 +18,7 @@ from ledgerfed.network.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
@@ -37,9 +37,10 @@ from ledgerfed.store.reading import (
 )
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.event_names import EventPlace, event_name
-from ledgerfed_api.networks import design_of, has_weights
+from ledgerfed_api.networks import design_of, has_weights, training_finish
 from ledgerfed_api.pages.frame import frame_of
-from ledgerfed_api.pages.history import MOST, history, reputation_chart
+from ledgerfed_api.pages.history import MOST, history, reputation_chart, weight_chart
+from ledgerfed_api.pages.learning_curves import LearningCurves, learning_curves
 from ledgerfed_api.pages.peers import peer_graph
 from ledgerfed_api.pages.words import (
     NOW,
@@ -53,7 +54,7 @@ from ledgerfed_api.pages.words import (
     next_step,
     outcome,
     paid_for,
-    verdict_kind,
+    shown_verdict,
     verdict_words,
 )
 from ledgerfed_api.present import is_idle
@@ -74,6 +75,9 @@ ROUNDS: Final = 20
 LATELY: Final = 32
 """How many rounds the overview's heat map and charts show."""
 EVENTS: Final = 50
+FEW_METRICS: Final = 4
+MOST_METRICS: Final = 24
+"""How many learning curves the overview shows, and the history."""
 AWAY_SECONDS: Final = STOPPED_SECONDS
 """The released name of `STOPPED_SECONDS`."""
 _SHADES: Final = (-ONE // 10, 0, ONE // 10)
@@ -120,6 +124,7 @@ class Page:
         newest = None if last is None else view.round(str(last["number"]))
         note, study = self._note()[1], study_as_known(view)
         return {
+            "finish": training_finish(view),
             "study": study,
             "awaited": study and awaited(view, study),
             "health": health,
@@ -135,15 +140,28 @@ class Page:
             "members": self._members(),
             "rounds": rounds,
             "history": history(view, self.name, None, LATELY),
+            "curves": self._curves(self._newest_rounds(), FEW_METRICS) if at_home else None,
         }
 
-    def history(self, before: int | None) -> Context:
+    def history(self, before: int | None, *, at_home: bool = False) -> Context:
         """Return heat map and charts of the rounds below a number, and the links to other rounds."""
         found, head = history(self.view, self.name, before, MOST), self.view.state.round
         first, last = found["numbers"][:1], head if before is None else before
         later = None if last >= head else "/history" + f"?before={last + MOST}" * (last + MOST < head)
         earlier = f"/history?before={first[0]}" if first and first[0] > 1 else None
-        return {"history": found, "earlier": earlier, "later": later}
+        shown = range(first[0], last + (before is None)) if first else range(0)
+        curves = self._curves(shown, MOST_METRICS) if at_home else None
+        return {"history": found, "curves": curves, "earlier": earlier, "later": later}
+
+    def _curves(self, rounds: range, most: int) -> LearningCurves | None:
+        if self.view.network is None:
+            return None
+        finish = training_finish(self.view)
+        best = None if finish is None else finish.best_round
+        return learning_curves(self.view, self.name, rounds, most=most, best=best)
+
+    def _newest_rounds(self) -> range:
+        return range(self.view.state.round - MOST, self.view.state.round + 1)
 
     def peers(self) -> Context:
         """Return how the node that runs here hears the others."""
@@ -167,7 +185,7 @@ class Page:
             "opened": sum_of(view, found),
             "given_up": view.is_hidden and found.number in view.state.given_up,
             "when": self._when(found.ended_block),
-            "updates": [(self.name(v.index), v.index, *_verdict(v)) for v in view.verdicts(found)],
+            "updates": [(self.name(v.index), v.index, *shown_verdict(v)) for v in view.verdicts(found)],
             "root": None if found.root is None else to_hex(found.root),
             "sealed": [] if evidence is None else [(self.name(node), node) for node in _sealed(evidence)],
             "chain": view.record.federation.chain_id,
@@ -244,12 +262,12 @@ class Page:
         view = self.view
         rounds = read_rounds(view.connection, view.id, after=None, limit=ROUNDS)
         verdicts = [
-            (found.number, self._when(found.ended_block), *_verdict(verdict))
+            (found.number, self._when(found.ended_block), *shown_verdict(verdict))
             for found in rounds
             for verdict in view.verdicts(found)[number : number + 1]
         ]
         keys = [address for _, address in view.state.keys_of(number)]
-        certified = [found.number for found in certified_rounds(view, None, MOST)][::-1]
+        certified = certified_rounds(view, None, MOST)[::-1]
         newest = self._members()[number]["reputation"]
         return {
             "node": number,
@@ -261,7 +279,8 @@ class Page:
             "said": self._said(number),
             "reputation": newest,
             "size": view.newest_config().size_of(number) if view.has_plan else None,
-            "chart": reputation_chart(view, self.name, [number], certified),
+            "chart": reputation_chart(view, self.name, [number], [found.number for found in certified]),
+            "weights": weight_chart(view, self.name, {number: "line0"}, certified),
         }
 
     def _said(self, number: int) -> list[tuple[str, str]]:
@@ -297,6 +316,8 @@ class Page:
         reached = self.view.reached
         if reached is not None and reached.trouble:
             return f"This page stands still: {reached.trouble}", False
+        if training_finish(self.view) is not None:
+            return "The training is finished.", True
         model = "sum" if self.view.has_plan else "shared model"
         if head is None or last is None:
             return f"No round has ended yet: the first {model} comes with the first one.", True
@@ -348,7 +369,7 @@ class Page:
                 "reputation": Evidence(known[node].a, known[node].b).value / ONE
                 if node < len(known)
                 else None,
-                "verdict": _verdict(verdicts[node]) if node < len(verdicts) else None,
+                "verdict": shown_verdict(verdicts[node]) if node < len(verdicts) else None,
             }
             for node, address in enumerate(view.state.members)
         ]
@@ -400,11 +421,6 @@ class Page:
     def _when(self, block: int | None) -> str:
         found = None if block is None else canonical_block(self.view.connection, self.view.id, block)
         return "" if found is None else _time(found.timestamp)
-
-
-def _verdict(verdict: Verdict) -> tuple[str, str]:
-    """Return the class of a verdict and its sentence."""
-    return verdict_kind(verdict.reason), verdict_words(verdict.reason)
 
 
 def _sealed(evidence: RoundEvidence) -> list[int]:

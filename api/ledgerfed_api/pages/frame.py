@@ -26,6 +26,7 @@ def frame_of(config: FederationConfig | None, contract: str) -> dict[str, Any]:
         "consortium": config is not None and config.task_name == CONSORTIUM,
         "risk_of": predicted(config.risk) if config and config.task_name == RISK and config.risk else None,
         "trains": Design((config,)).subject if config and config.network else None,
+        "earns": config is not None and config.gates.step_memory > 0,
         "plug_in": config.plug_in if config else None,
         "plug_in_note": plug_in_note(config),
         "forecasts": has_forecasts(config),

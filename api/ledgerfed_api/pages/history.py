@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
+from math import floor
 from statistics import median
 from typing import Any, Final
 
@@ -24,7 +25,7 @@ from ledgerfed.store import BlobStore
 from ledgerfed.store.reading import read_reputation_history, read_rounds
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.pages.figures import FAINT, Axis, Curve, figure
-from ledgerfed_api.pages.words import NOW, outcome, verdict_kind, verdict_words
+from ledgerfed_api.pages.words import NOW, outcome, shown_verdict
 from ledgerfed_api.view import View
 
 MOST: Final = 200
@@ -37,9 +38,13 @@ Names = Callable[[int], str]
 
 @dataclass(frozen=True, slots=True)
 class _Decision:
-    """What a round decided about each member, and the scores of the admitted updates."""
+    """Each member's verdict in a round, as its class and in words, and its share of the round's weight.
 
-    reasons: tuple[Reason, ...] = ()
+    `scores` are those of the admitted updates.
+    """
+
+    verdicts: tuple[tuple[str, str], ...] = ()
+    shares: tuple[float | None, ...] = ()
     scores: tuple[float, ...] = ()
 
 
@@ -50,25 +55,47 @@ def history(view: View, name: Names, before: int | None, most: int) -> dict[str,
     decisions = {found.number: _decision(view, found) for found in rounds}
     certified = [found for found in rounds if found.phase == Phase.CERTIFIED]
     members = range(len(view.state.members))
+    reputations, kinds = _reputation_chart(view, name, members, [found.number for found in certified])
     return {
         "numbers": [found.number for found in rounds],
         "rows": [_row(node, name(node), rounds, decisions) for node in members],
-        "reputations": reputation_chart(view, name, members, [found.number for found in certified]),
+        "reputations": reputations,
+        "weights": weight_chart(view, name, kinds, certified),
         "errors": _errors(view, certified, decisions),
     }
 
 
 def reputation_chart(view: View, name: Names, members: Sequence[int], numbers: Sequence[int]) -> Markup:
     """Return the reputations of members after the certified rounds with these ascending numbers."""
-    if not numbers:
+    return _reputation_chart(view, name, members, numbers)[0]
+
+
+def weight_chart(view: View, name: Names, kinds: Mapping[int, str], rounds: Sequence[RoundRecord]) -> Markup:
+    """Return the shares of a network's step that members had; `kinds` are their lines' classes."""
+    if view.network is None:
         return Markup("")
+    shares = [dict(enumerate(_decision(view, found).shares)) for found in rounds]
+    curves = [Curve(name(node), kind, [one.get(node) for one in shares]) for node, kind in kinds.items()]
+    curves.sort(key=lambda curve: curve.kind != FAINT)
+    largest = max((share or 0.0 for curve in curves for share in curve.values), default=0.0)
+    axis = Axis([found.number for found in rounds])
+    ends = 0, min(1.0, (floor(10 * largest) + 1) / 10)
+    return figure("weights", "Share of the weight in each round", axis, curves, ends=ends)
+
+
+def _reputation_chart(
+    view: View, name: Names, members: Sequence[int], numbers: Sequence[int]
+) -> tuple[Markup, dict[int, str]]:
+    """Return the chart, and the class of each member's line."""
+    if not numbers:
+        return Markup(""), {}
     places = [0, *numbers] if numbers[0] == 1 else numbers
     values = {node: _reputations(view, node, places) for node in members}
     lowest = sorted(members, key=lambda node: 1.0 if (now := values[node][-1]) is None else now)[:COLOURS]
-    kinds = {node: f"line{place}" for place, node in enumerate(sorted(lowest))}
-    curves = [Curve(name(node), kinds.get(node, FAINT), values[node]) for node in members]
+    kinds = dict.fromkeys(members, FAINT) | {node: f"line{at}" for at, node in enumerate(sorted(lowest))}
+    curves = [Curve(name(node), kinds[node], values[node]) for node in members]
     curves.sort(key=lambda curve: curve.kind != FAINT)  # the grey ones lie beneath
-    return figure("reputations", "Reputation after each round", Axis(places), curves, ends=(0, 1))
+    return figure("reputations", "Reputation after each round", Axis(places), curves, ends=(0, 1)), kinds
 
 
 def _reputations(view: View, node: int, places: Sequence[int]) -> list[float | None]:
@@ -82,18 +109,18 @@ def _reputations(view: View, node: int, places: Sequence[int]) -> list[float | N
 def _row(
     node: int, name: str, rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision]
 ) -> dict[str, Any]:
-    cells = [(found.number, *_cell(found, decisions[found.number].reasons, node)) for found in rounds]
+    cells = [(found.number, *_cell(found, decisions[found.number].verdicts, node)) for found in rounds]
     names = {"name": name, "broad": without_middle(name, 32), "narrow": without_middle(name, 16)}
     return {"node": node, **names, "cells": cells, "counts": Counter(kind for _, kind, _ in cells)}
 
 
-def _cell(found: RoundRecord, reasons: Sequence[Reason], node: int) -> tuple[str, str]:
+def _cell(found: RoundRecord, verdicts: Sequence[tuple[str, str]], node: int) -> tuple[str, str]:
     """Return the class of a member's cell in a round, and its words."""
-    if node < len(reasons):
-        return verdict_kind(reasons[node]), verdict_words(reasons[node])
+    if node < len(verdicts):
+        return verdicts[node]
     if found.phase != Phase.CERTIFIED:
         return "none", outcome(found)
-    return "none", "was no member yet" if reasons else "the round's documents cannot be read here"
+    return "none", "was no member yet" if verdicts else "the round's documents cannot be read here"
 
 
 def _errors(view: View, rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision]) -> Markup:
@@ -161,4 +188,7 @@ def _decision(view: View, found: RoundRecord) -> _Decision:
 def _read(blobs: BlobStore, digest: bytes) -> _Decision:
     verdicts = Manifest.from_bytes(blobs.get(digest)).verdicts
     scores = (round(v.score / ONE, 4) for v in verdicts if v.admitted and v.score is not None)
-    return _Decision(tuple(verdict.reason for verdict in verdicts), tuple(scores))
+    total = sum(verdict.weight for verdict in verdicts)
+    is_told = [total and verdict.reason is not Reason.NOT_DRAWN for verdict in verdicts]
+    shares = (round(v.weight / total, 4) if told else None for v, told in zip(verdicts, is_told, strict=True))
+    return _Decision(tuple(map(shown_verdict, verdicts)), tuple(shares), tuple(scores))

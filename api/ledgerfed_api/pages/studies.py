@@ -122,11 +122,11 @@ def _card(request: Request, study: ListedStudy) -> dict[str, Any]:
         "replies": [
             _command(f"ledgerfed study {one.format(summary.name)}", request, home) for one in replies
         ],
-        "results": _result_pages(study, own=own),
+        "results": _result_pages(study, own=own, at_home=is_at_home(request)),
     }
 
 
-def _result_pages(study: ListedStudy, *, own: bool) -> list[tuple[str, str]]:
+def _result_pages(study: ListedStudy, *, own: bool, at_home: bool = False) -> list[tuple[str, str]]:
     """Return path and label of the pages with a study's results; `own`: the member's predictions, too."""
     if study.base is None:
         return []
@@ -135,6 +135,7 @@ def _result_pages(study: ListedStudy, *, own: bool) -> list[tuple[str, str]]:
         ("/results", "Results", frame["planned"]),
         ("/risks", "My risk list", own and frame["risk_of"]),
         ("/forecasts", "My forecasts", own and frame["forecasts"]),
+        ("/history#curves", "My learning curves", at_home and frame["trains"]),
         ("/model", "Model", frame["risk_of"] or frame["trains"]),
         ("/overview", "Overview", True),
         ("/trail", "Audit trail", True),

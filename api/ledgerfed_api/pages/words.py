@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.audit.conduct import conduct_of
-from ledgerfed.protocol.manifest import Reason
+from ledgerfed.measures.network_credit import NOTHING_NEW, earned_nothing
+from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.present import is_idle
@@ -40,7 +41,13 @@ STEPS_OF_HIDDEN_PLANS: Final = (
 NOW: Final = {Phase.OPEN: 0, Phase.SEALED: 1, Phase.SCORED: 2}
 """The step that a round is in."""
 
-_KINDS: Final = {"admitted": "good", "missing": "wait", "refused": "bad", "breach": "bad"}
+_KINDS: Final = {
+    "admitted": "good",
+    "missing": "wait",
+    "refused": "bad",
+    "breach": "bad",
+    "not-drawn": "none",
+}
 _PAID_FOR: Final[dict[str | None, str]] = {
     "seal": "fingerprints of updates",
     "seal_leaves": "fingerprints of updates",
@@ -65,6 +72,13 @@ def outcome(found: RoundRecord, *, hidden: bool = False, planned: bool = False) 
     if hidden and found.score_root is not None:
         return "given up, and its batch with it"
     return "given up; the next round began anew"
+
+
+def shown_verdict(verdict: Verdict) -> tuple[str, str]:
+    """Return the class of a verdict and its sentence."""
+    if earned_nothing(verdict):
+        return "unearned", f"took part, and earned no reputation: its update had {NOTHING_NEW}"
+    return verdict_kind(verdict.reason), verdict_words(verdict.reason)
 
 
 def verdict_kind(reason: Reason) -> str:

@@ -25,6 +25,7 @@ from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.names import read_names
 from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed_api.access import may_read
+from ledgerfed_api.client_gauges import ClientGauges
 from ledgerfed_api.condition import OF_STUDIES, concerns_of
 from ledgerfed_api.routes.parameters import DeskOf, StudiesOf
 from ledgerfed_api.study_metrics import StudyMetrics
@@ -46,6 +47,7 @@ def get_metrics(request: Request, desk: DeskOf, studies: StudiesOf) -> Response:
     registry.register(_Concerns(desk, concerns, is_told=is_told))
     registry.register(_Machine(desk.settings.workspace))
     registry.register(StudyMetrics(studies, request))
+    registry.register(ClientGauges(desk.settings.workspace, request))
     return Response(generate_latest(registry), media_type=_FORMAT, headers={"Cache-Control": "no-store"})
 
 

@@ -10,10 +10,10 @@ from fastapi.responses import Response, StreamingResponse
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import decode_model
-from ledgerfed_api.networks import design_of, has_weights, require_network
+from ledgerfed_api.networks import design_of, has_weights, require_network, training_finish
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
-from ledgerfed_api.schemas import Network, NetworkAnswer
+from ledgerfed_api.schemas import Network, NetworkAnswer, NetworkFinish
 
 router = APIRouter(prefix="/v1/federations/{federation}", tags=["networks"])
 _BYTES: Final = "application/octet-stream"
@@ -21,10 +21,15 @@ _BYTES: Final = "application/octet-stream"
 
 @router.get("/network", response_model=NetworkAnswer, summary="What is trained, and how")
 def get_network(desk: DeskOf, federation: FederationId) -> Response:
-    """Tensors, rule, compression and gossip in force, and what an audit covers of them."""
+    """Tensors, rule, compression and gossip in force, what an audit covers, and whether it is finished."""
     with desk.look(federation) as view:
         design = design_of(view, len(view.state.epochs) - 1)
-        return reply_live(NetworkAnswer(network=Network(**design.document()), meta=view.meta()))
+        pinned = design.basis.pinned and to_hex(design.basis.pinned)
+        network = Network(**design.document() | {"pinned": pinned})
+        finish = None
+        if (ended := training_finish(view)) is not None:
+            finish = NetworkFinish(round=ended.round, best_round=ended.best_round, reason=ended.words)
+        return reply_live(NetworkAnswer(network=network, finish=finish, meta=view.meta()))
 
 
 @router.get(

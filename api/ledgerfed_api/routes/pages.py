@@ -71,9 +71,12 @@ def show_study(request: Request, desk: DeskOf, name: StudyName) -> Response:
 
 @router.get("/history", summary="Page: verdicts, reputation and error over time", **_PAGE)
 def show_history(request: Request, desk: DeskOf, before: Before = None) -> Response:
-    """Members and rounds as a heat map of verdicts, with charts of the same rounds."""
+    """Members and rounds as a heat map of verdicts, with charts of the same rounds.
+
+    For a network these include the members' weights, and on the member's machine its learning curves.
+    """
     with _page(request, desk) as page:
-        return _rendered(request, page, "history.html", page.history(before))
+        return _rendered(request, page, "history.html", page.history(before, at_home=is_at_home(request)))
 
 
 @router.get("/peers", summary="Page: the peer graph", **_PAGE)

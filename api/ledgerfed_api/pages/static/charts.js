@@ -83,8 +83,8 @@ class Chart {
 
   look(kind) {
     const probe = this.figure.appendChild(element("i", kind)), style = getComputedStyle(probe);
-    const [dash, width] = ["--dash", "--width"].map(name => style.getPropertyValue(name));
-    const found = { stroke: style.color, dash: dash.split(" ").map(Number).filter(Boolean).map(part => part * devicePixelRatio), width: Number(width) || 2 };
+    const [dash, width, dot] = ["--dash", "--width", "--dot"].map(name => style.getPropertyValue(name));
+    const found = { stroke: style.color, dash: dash.split(" ").map(Number).filter(Boolean).map(part => part * devicePixelRatio), width: Number(width) || 2, dot: Number(dot) || 6 };
     probe.remove();
     return found;
   }
@@ -116,7 +116,7 @@ class Chart {
 
   series({ name, kind, values }) {
     const look = this.look(kind), lonely = values.flatMap((value, at) => value !== null && (values[at - 1] ?? values[at + 1] ?? null) === null ? [at] : []);
-    return { ...look, show: !this.hidden.has(name), points: { show: false, filter: () => lonely.length ? lonely : null, size: 6, fill: look.stroke } };
+    return { ...look, show: !this.hidden.has(name), points: { show: false, filter: () => lonely.length ? lonely : null, size: look.dot, fill: look.stroke } };
   }
 
   // Ticks stand at whole rounds, or at places of the data: their labels are exact on any calendar and clock.
