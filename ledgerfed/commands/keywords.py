@@ -131,6 +131,10 @@ class ClientKeywords(TypedDict, total=False):
     config: Annotated[
         Mapping[str, Any] | None, _pairs("config", "An entry of the `config` that it gets; repeatable.")
     ]
+    config_function: Annotated[
+        str | None,
+        Option("A function of the round that returns its `config`.", settings={"metavar": "FILE.py:NAME"}),
+    ]
     public: Annotated[
         Place | None,
         Option(

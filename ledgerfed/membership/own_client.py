@@ -22,7 +22,7 @@ from ledgerfed.protocol.sizes import require_size
 TRANSFORMER: Final = "transformer"
 """What `--client` calls the built-in model."""
 TIME_LIMIT: Final = 600.0
-_TEXTS: Final = ("client", "python", "workdir", "public")
+_TEXTS: Final = ("client", "python", "workdir", "public", "config_function")
 _TABLES: Final = ("options", "config")
 
 
@@ -35,6 +35,7 @@ class OwnClient:
     keywords of the function that makes it, and `config` is given to its methods, as a Flower server's is.
     `public` is the member's copy of the data set for distillation. `size` is what it states as its size.
     `mlflow` is the URI of the tracker that gets the client's metrics, or `off`.
+    `config_function` is `file.py:name` or `module:name` of what returns further keys of `config` by round.
     """
 
     client: str | None = None
@@ -46,6 +47,7 @@ class OwnClient:
     public: str | None = None
     size: int | None = None
     mlflow: str | None = None
+    config_function: str | None = None
 
     def __post_init__(self) -> None:
         for name in _TEXTS:
@@ -59,6 +61,17 @@ class OwnClient:
             )
         if self.mlflow not in (None, OFF):
             checked_tracking_uri(self.mlflow)
+        place, _, name = (self.config_function or "").rpartition(":")
+        if self.config_function is not None and not (place and name.isidentifier()):
+            raise InvalidValueError(
+                "config_function names a file or module and a function in it, such as client.py:schedule; "
+                f"got {self.config_function!r}"
+            )
+        if callable(self.config):
+            raise InvalidValueError(
+                "a node's client runs in another process, which no function can be handed to; name it as "
+                'config_function="file.py:name"'
+            )
         limit = self.time_limit
         if limit is not None and not (type(limit) in (int, float) and 0 < limit < 1e6):
             raise InvalidValueError(f"time_limit is a number of seconds below a million, got {limit!r}")
@@ -81,11 +94,14 @@ class OwnClient:
         public: str | os.PathLike[str] | None,
         size: int | None = None,
         mlflow: str | None = None,
+        config_function: str | None = None,
     ) -> OwnClient:
         """Return what the arguments of a command say; paths among the `options` become texts."""
         given = {k: os.fspath(v) if isinstance(v, os.PathLike) else v for k, v in (options or {}).items()}
         python, public = (None if path is None else os.fspath(path) for path in (python, public))
-        return cls(client, python, time_limit, given, config or {}, None, public, size, mlflow)
+        return cls(
+            client, python, time_limit, given, config or {}, None, public, size, mlflow, config_function
+        )
 
     @property
     def is_empty(self) -> bool:
@@ -124,13 +140,27 @@ class OwnClient:
             workdir = absolute(workdir or ".")
         public = self.public and absolute(self.public)
         mlflow = self.mlflow and resolved_tracking_uri(self.mlflow, base)
-        return replace(self, client=client, python=python, workdir=workdir, public=public, mlflow=mlflow)
+        function = self.config_function
+        file, _, name = (function or "").rpartition(":")
+        if file.endswith(".py"):
+            function = f"{absolute(file)}:{name}"
+        return replace(
+            self,
+            client=client,
+            python=python,
+            workdir=workdir,
+            public=public,
+            mlflow=mlflow,
+            config_function=function,
+        )
 
     def changed(self, by: OwnClient) -> OwnClient:
         """Return the settings with those that `by` sets; another client gets none of the earlier options."""
         given = {one.name: value for one in fields(by) if (value := getattr(by, one.name)) is not None}
         if by.client is None or by.spec == self.spec:
             given |= {name: {**getattr(self, name), **given[name]} for name in _TABLES}
+        else:
+            given["config_function"] = by.config_function
         return replace(self, **given)
 
 
@@ -139,6 +169,10 @@ def named_options(texts: Iterable[str] | None, flag: str = "--option") -> dict[s
     options: dict[str, Any] = {}
     for text in texts or ():
         key, sign, value = text.partition("=")
+        if flag == "--config" and not sign and ":" in text:
+            raise InvalidValueError(
+                f"--config wants KEY=VALUE, got {text!r}; name a function with --config-function"
+            )
         if not sign or not key.strip():
             raise InvalidValueError(f"{flag} wants KEY=VALUE, such as epochs=2, got {text!r}")
         if key.strip() in options:

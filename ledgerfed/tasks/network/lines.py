@@ -42,6 +42,7 @@ _OF_CLIENT: Final = {
     "client": "your own code; it stays on this machine, and each partner names its own",
     "options": "keywords for the function that makes the client",
     "config": "what its methods get besides the round, as from a Flower server",
+    "config_function": "takes the round, and returns further keys of `config`",
     "python": "the interpreter that runs it",
     "time_limit": "seconds for each call of the client; then its process is ended",
     "workdir": "the folder in which it runs",

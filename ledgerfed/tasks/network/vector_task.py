@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.measures.course_notes import course_in_words
 from ledgerfed.membership.data_use import DataUse
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
@@ -65,9 +66,8 @@ class VectorTask(Task):
         return replace(chosen, decisions=replace(chosen.decisions, **rounds))
 
     def data_use(self, config: FederationConfig) -> DataUse:
-        often = "an update in every round; rounds follow each other until the study is closed"
         model = model_in_words(read_network_basis(config.basis))
-        return replace(super().data_use(config), results=(model,), how_often=(often,))
+        return replace(super().data_use(config), results=(model,), how_often=(course_in_words(config),))
 
     def known_keys(self) -> tuple[str, ...]:
         return (*field_names(self.settings), *field_names(NetworkPlan))
@@ -139,7 +139,9 @@ class VectorTask(Task):
             member_metrics(site) as metrics,
             self.learners(replace(site, client=client), config.name, basis) as learners,
         ):
-            yield lambda node: NodeNetwork(node, Gossiping(node, learners.trainer), learners.scorer, metrics)
+            yield lambda node: NodeNetwork(
+                node, Gossiping(node, learners.trainer), learners.scorer, metrics, rest=learners.rest
+            )
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         del config

@@ -16,6 +16,7 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.network import Shared, linear_part
 from ledgerfed.forecasting.training.update import UpdateMaker
+from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.export import write_safetensors
@@ -121,8 +122,9 @@ def play_transformer(
     names = tuple(able)
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
-    notes += caveats(run.config) if is_possible else ()
     certified = {one.round: one.model for one in record.decided}
+    if is_possible:
+        notes += (*draw_notes(run.config, len(learners)), *finish_notes(record.finish), *caveats(run.config))
     return PlayedNetwork(
         names=names,
         panels=tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),

@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 import pandas as pd
 
+from ledgerfed.consensus.finish import Finish
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
+from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.measures.round_metrics import standing
 from ledgerfed.modalities.read import Data
@@ -151,7 +153,7 @@ def simulate_risk_transformer(
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
     sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
-    notes += caveats(played.run.config)
+    notes += (*finish_notes(played.finish), *caveats(played.run.config))
     return RiskTransformerSimulation(network, examples, sites, played, notes=notes)
 
 
@@ -164,6 +166,7 @@ class _TrainedNetwork:
     run: NetworkRun
     decided: tuple[Manifest, ...]
     notes: tuple[str, ...]
+    finish: Finish | None = None
 
     def vector(self) -> Vector:
         """Return the weights of the last model that was `decided`."""
@@ -205,7 +208,10 @@ def _play(
     notes = (*absences([*clients], record.sat_out, ()), *aborted)
     if not record.decided:
         raise InvalidValueError(f"no round was certified; {notes[0]}")
-    return _TrainedNetwork(basis=basis, learners=learners, run=run, decided=record.decided, notes=notes)
+    notes += draw_notes(config, len(clients))
+    return _TrainedNetwork(
+        basis=basis, learners=learners, run=run, decided=record.decided, notes=notes, finish=record.finish
+    )
 
 
 @dataclass(frozen=True, eq=False, repr=False)
