@@ -66,15 +66,13 @@ def called(function: ConfigFunction, number: int) -> Config:
     return dict(keys)
 
 
-def with_keys(
-    config: MemberConfig, *, below: Mapping[str, Any] | None = None, above: Mapping[str, Any] | None = None
-) -> MemberConfig:
-    """Return a config with further keys: its own replace those `below`, and those `above` replace its own."""
+def with_keys(config: MemberConfig, *, above: Mapping[str, Any] | None = None) -> MemberConfig:
+    """Return a config whose own keys those `above` replace; its function remembers the last few rounds."""
     if not callable(config):
-        return {**(below or {}), **config, **(above or {})}
+        return {**config, **(above or {})}
 
     @lru_cache(maxsize=4)
     def keys(number: int) -> Config:
-        return {**(below or {}), **called(config, number), **(above or {})}
+        return {**called(config, number), **(above or {})}
 
     return keys

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from ledgerfed.consensus.finish import Finish
+from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.simulation.shards import MemoryShards
@@ -46,6 +47,16 @@ class KeptModel:
     round: int
     model: GlobalModel
     shards: MemoryShards
+
+
+def required_best(best: KeptModel | None) -> KeptModel:
+    """Return a run's best model; NotFoundError: it has none."""
+    if best is None:
+        raise NotFoundError(
+            "the run did not stop early, so no round is named the best; give `patience` and enough `rounds`, "
+            "or leave out best=True for the last model"
+        )
+    return best
 
 
 @dataclass(frozen=True, slots=True, eq=False)

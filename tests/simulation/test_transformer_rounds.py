@@ -1,5 +1,7 @@
 """The Transformer's simulations with sparse updates, other rules and gossip, on generated data."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -68,3 +70,17 @@ def test_a_member_alone_trains_as_often_as_one_that_gossips(monkeypatch):
 def test_a_wrong_option_for_risks_is_named(wrong):
     with pytest.raises(InvalidValueError, match=next(iter(wrong))):
         risks(**wrong)
+
+
+@pytest.mark.parametrize("simulate", [forecasting, risks])
+def test_a_share_of_the_members_trains_until_the_losses_stall_and_the_best_weights_are_saved(
+    simulate, tmp_path
+):
+    options = {"fraction": 0.1, "options": {"steps": 2, "learning_rate": 0.1}}
+    federation = simulate(rounds=30, patience=1, **options)
+    notes = " ".join(federation.notes)
+    best = int(re.search(r"round (\d+) was best", notes)[1])
+    assert "so it is raised" in notes
+    federation.save(tmp_path / "best", best=True)
+    simulate(rounds=best, **options).save(tmp_path / "then")
+    assert (tmp_path / "best").read_bytes() == (tmp_path / "then").read_bytes()

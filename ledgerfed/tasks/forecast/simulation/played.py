@@ -75,9 +75,9 @@ class Played:
         del mean
         raise InvalidValueError('only a network has learning curves; give client="transformer" to simulate')
 
-    def save(self, path: Path) -> None:
+    def save(self, path: Path, *, best: bool = False) -> None:
         """Write the certified weights as safetensors; InvalidValueError: the model is linear."""
-        del path
+        del path, best
         raise InvalidValueError('only a network has weights to save; give client="transformer" to simulate')
 
 

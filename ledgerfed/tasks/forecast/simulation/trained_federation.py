@@ -377,14 +377,15 @@ class Simulation:
         """
         return self._played.history(mean=mean)
 
-    def save(self, path: str | Path) -> None:
-        """Write the certified Transformer as safetensors, for `load_transformer`.
+    def save(self, path: str | Path, *, best: bool = False) -> None:
+        """Write the certified Transformer as safetensors, for `load_transformer`; the last or the `best`.
 
         Raises:
             InvalidValueError: the federation trained no Transformer.
+            NotFoundError: `patience` did not end the run, so no round is the best.
             StoreError: the file cannot be written.
         """
-        self._played.save(Path(path))
+        self._played.save(Path(path), best=best)
 
     def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
         """Return a figure of the first series' forecasts, and write it to `path` if given.

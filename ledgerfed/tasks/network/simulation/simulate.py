@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
+from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.measures.network_credit import credit_of
@@ -38,7 +38,7 @@ from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds
+from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds, required_best
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.simulation.apps import AppArguments, NodeConfigs, app_members
@@ -328,14 +328,9 @@ class NetworkSimulation:
 
     def _kept(self, *, best: bool) -> KeptModel:
         played = self._played
-        if not best:
-            return KeptModel(played.decided[-1].round, played.model, played.shards)
-        if played.best is None:
-            raise NotFoundError(
-                "the run did not stop early, so no round is named the best; give `patience` and enough "
-                "`rounds`, or leave out best=True for the last model"
-            )
-        return played.best
+        if best:
+            return required_best(played.best)
+        return KeptModel(played.decided[-1].round, played.model, played.shards)
 
     def _student(self, member: object) -> DistillingLearner | None:
         if member is None:

@@ -32,6 +32,7 @@ from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.series import Panel
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task, seats_among
+from ledgerfed.simulation.record import KeptModel, required_best
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.network.history import history_table
@@ -53,6 +54,7 @@ class PlayedNetwork(Played):
     network: NetworkBasis
     read: ReadShard
     metrics: Sequence[RoundMetrics] = ()
+    best: KeptModel | None = None
 
     @property
     def shared(self) -> Shared:
@@ -65,11 +67,15 @@ class PlayedNetwork(Played):
         """Return the losses of the members that trained, by round."""
         return history_table(self.metrics, self.names, mean=mean)
 
-    def save(self, path: Path) -> None:
-        """Write the last certified weights as safetensors; InvalidValueError: there are none."""
+    def save(self, path: Path, *, best: bool = False) -> None:
+        """Write the last or the `best` weights as safetensors; InvalidValueError: there are none."""
         if not self.decided:
             raise InvalidValueError("no round was certified, so there are no weights to save; see the notes")
-        write_safetensors(path, self.network, self.model, self.read, round_number=self.decided[-1].round)
+        if best:
+            kept = required_best(self.best)
+            write_safetensors(path, self.network, kept.model, kept.shards.get, round_number=kept.round)
+        else:
+            write_safetensors(path, self.network, self.model, self.read, round_number=self.decided[-1].round)
 
 
 def play_transformer(
@@ -139,6 +145,7 @@ def play_transformer(
         plan=plan,
         network=network,
         read=record.shards.get,
+        best=record.best,
         metrics=standing(run.metrics.entries(), run.models[0].hash(), certified),
     )
 

@@ -40,6 +40,7 @@ from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
+from ledgerfed.simulation.record import KeptModel, required_best
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
@@ -167,6 +168,7 @@ class _TrainedNetwork:
     decided: tuple[Manifest, ...]
     notes: tuple[str, ...]
     finish: Finish | None = None
+    best: KeptModel | None = None
 
     def vector(self) -> Vector:
         """Return the weights of the last model that was `decided`."""
@@ -210,7 +212,13 @@ def _play(
         raise InvalidValueError(f"no round was certified; {notes[0]}")
     notes += draw_notes(config, len(clients))
     return _TrainedNetwork(
-        basis=basis, learners=learners, run=run, decided=record.decided, notes=notes, finish=record.finish
+        basis=basis,
+        learners=learners,
+        run=run,
+        decided=record.decided,
+        notes=notes,
+        finish=record.finish,
+        best=record.best,
     )
 
 
@@ -329,11 +337,12 @@ class RiskTransformerSimulation:
         metrics = standing(run.metrics.entries(), run.models[0].hash(), certified)
         return history_table(metrics, self.members, mean=mean)
 
-    def save(self, path: str | os.PathLike[str]) -> None:
-        """Write the last certified weights as safetensors."""
+    def save(self, path: str | os.PathLike[str], *, best: bool = False) -> None:
+        """Write the last certified weights as safetensors, or the `best` after an early stop."""
         played = self._played
-        number = played.decided[-1].round
-        write_safetensors(Path(path), played.basis, played.run.model(), played.run.shard, round_number=number)
+        last = KeptModel(played.decided[-1].round, played.run.model(), played.run.shards)
+        kept = required_best(played.best) if best else last
+        write_safetensors(Path(path), played.basis, kept.model, kept.shards.get, round_number=kept.round)
 
     def _ensemble(self, member: str | None) -> Ensemble:
         if member not in self._ensembles:
