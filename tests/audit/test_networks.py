@@ -148,7 +148,8 @@ def test_a_missing_shard_is_named_with_its_update(walk, history, verify, node):
     lost = walk.basis.initial[1] if node is None else keccak(walk.shards(node, 3)[1])
     found = verify(replace(history, shards={d: data for d, data in history.shards.items() if d != lost}))
     whose = "the genesis model" if node is None else f"the update of node {node} in round 3"
-    assert failure(found) == (8, f"the shard 0x{lost.hex()} of {whose} is not in the bundle")
+    remedy = "if it continues bundles of moved rounds, name each with --earlier"
+    assert failure(found) == (8, f"the shard 0x{lost.hex()} of {whose} is not in the bundle; {remedy}")
     assert (found.network, found.weights) == (None, None)
 
 
