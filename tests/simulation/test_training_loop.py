@@ -121,7 +121,7 @@ def test_a_workspace_draws_aborts_and_stops_as_the_memory_does_and_both_verifier
     from support.node_processes import called
 
     def run(**keywords):
-        clients = [*overshooting((2, 2, 2)), Overshooting(3, fails_in=(1,))]
+        clients = [*overshooting((2, 2, 2)), Overshooting(3, fails_in=range(99))]
         return lf.simulate_network(
             clients, 20, patience=1, fraction=0.75, config=schedule, **keywords
         ), clients
@@ -131,7 +131,7 @@ def test_a_workspace_draws_aborts_and_stops_as_the_memory_does_and_both_verifier
     assert (certified(chain), chain.model_hash) == (certified(memory), memory.model_hash)
     assert chain.best_round == memory.best_round is not None
     assert all(map(np.array_equal, chain.parameters(best=True), memory.parameters(best=True)))
-    assert theirs[3].fits[-1] == ours[3].fits[-1]
+    assert theirs[0].fits[-1] == ours[0].fits[-1]
     bundle = tmp_path / "bundle.zip"
     assert called("audit", "export", "--dir", str(tmp_path / "chain"), "-o", str(bundle)).code == 0
     assert verify_bundle(bundle).failure is None
