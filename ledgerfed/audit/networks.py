@@ -164,7 +164,7 @@ class NetworkFigures:
             "sent_bytes": self.sent_bytes,
             "float32_bytes": self.float32_bytes,
             "updates": [*map(asdict, self.updates)],
-            "members": plain(self.members),
+            "members": [*map(asdict, self.members)],
         }
 
     def lines(self) -> Iterator[str]:

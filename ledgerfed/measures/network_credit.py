@@ -17,6 +17,9 @@ from ledgerfed.measures.network_sizes import MemberSize, giants_in_words
 from ledgerfed.protocol.manifest import Manifest, Verdict
 
 NOTHING_NEW: Final = "nothing new that other updates confirm"
+AS_UNLIKE: Final = (
+    "in spite of gate V7 or V8, as a member with unlike data; one with wrong labels can look the same"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +65,11 @@ def earned_nothing(verdict: Verdict) -> bool:
     return verdict.admitted and dict(verdict.measures).get("new") == 0
 
 
+def was_excused(verdict: Verdict) -> bool:
+    """Return whether an update was admitted although V7 or V8 would reject it (`consensus.vector.unlike`)."""
+    return verdict.admitted and dict(verdict.measures).get("unlike") == 1
+
+
 def credit_of(verdict: Verdict) -> dict[str, int]:
     """Return whether an update has `earned` reputation, and its examples as `claimed` and `counted`."""
     claim = Claim.of(verdict) or Claim(0, 0, 0)
@@ -76,11 +84,17 @@ def last_claims(manifests: Sequence[Manifest]) -> dict[int, Claim]:
 
 
 def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], remedy: str) -> Iterator[str]:
-    """Yield who earned nothing, whose claims were short, and the giants; `remedy` agrees to a size."""
+    """Yield who earned nothing or was excused, whose claims were short, and the giants.
+
+    `remedy` says how members agree to a size.
+    """
     verdicts = [verdict for manifest in manifests for verdict in manifest.verdicts]
     if unearned := Counter(v.index for v in verdicts if earned_nothing(v)):
         said = some_of([f"{name(index)} ({count})" for index, count in unearned.most_common()])
-        yield f"admitted updates earned no reputation, as they had {NOTHING_NEW}, in so many rounds: {said}"
+        yield f"updates with {NOTHING_NEW} earned no weight and no reputation, in so many rounds: {said}"
+    if excused := Counter(v.index for v in verdicts if was_excused(v)):
+        said = some_of([f"{name(index)} ({count})" for index, count in excused.most_common()])
+        yield f"in so many rounds, {said} passed {AS_UNLIKE}"
     claims = ((v.index, Claim.of(v)) for v in verdicts)
     short = [(index, claim) for index, claim in claims if claim is not None and claim.is_short]
     if newest := dict(short):

@@ -13,7 +13,9 @@ from typing import Final
 from ledgerfed.protocol.score import lower_median
 from ledgerfed.protocol.sizes import GIANT
 
-BACKDOOR: Final = "with that weight it could plant a backdoor, which no gate and no audit finds"
+BACKDOOR: Final = "so it could plant a backdoor, which no gate and no audit finds"
+MOST_WEIGHT: Final = 1 / 3
+"""An agreed size raises no share of three or more updates above this (`consensus.vector.weights`)."""
 NO_SIZE: Final = "its claim counts up to twice the usual one"
 
 
@@ -48,8 +50,15 @@ def share_in_words(member: MemberSize, members: Sequence[MemberSize]) -> str:
     if usual is None:
         return f"perhaps nearly all of the weight, as no other size is known; {BACKDOOR}"
     total = sum(one.agreed or min(one.stated or usual, GIANT * usual) for one in members)
-    share = f"up to about {100 * member.agreed / total:.0f} % of the weight"
-    return f"{share}; {BACKDOOR}" if is_giant(member, members) else share
+    share = member.agreed / total
+    if not is_giant(member, members):
+        return f"about {100 * share:.0f} % of the weight"
+    unagreed = GIANT * usual / (total - member.agreed + GIANT * usual)
+    weight = share if len(members) < 3 else min(share, max(MOST_WEIGHT, unagreed))
+    return (
+        f"about {100 * share:.0f} % of the examples, and up to {100 * weight:.0f} % of the weight with a longer "
+        f"update; {BACKDOOR}"
+    )
 
 
 def is_giant(member: MemberSize, members: Sequence[MemberSize]) -> bool:

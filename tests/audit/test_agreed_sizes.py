@@ -41,6 +41,7 @@ def test_the_report_has_the_sizes_and_names_one_that_the_owner_changed_alone(ver
     walk = NetworkWalk(training=Training(sizes=(50, 61, 62, 0, 64)))
     walk.run_round()
     walk.propose(walk.change(training=Training(sizes=(50, 7000, 62, 0, 64))))
+    walk.abort()
     walk.open_epoch()
     report = verify(walk.history())
     assert report.passed, report.verdict

@@ -233,7 +233,7 @@ def test_stated_sizes_are_agreed_and_a_giant_counts_in_full_only_after_a_quorums
 
     assert "there are north, south" in refusal("config propose --size nobody=5")
     owners = done("config propose --size north=600")
-    assert re.search(r"north gets the size 600, .* 77 % of the weight; .*backdoor.*: 1 of 3 votes", owners)
+    assert re.search(r"north gets the size 600, .* 40 % of the weight .*backdoor.*: 1 of 3 votes", owners)
     while "backdoor" not in done("motions --dir south"):
         nodes.hear("south", "round", "trained together", anew=True)
     assert require_founded(Path("south")).config.training.sizes == (0, 60, 60, 60)

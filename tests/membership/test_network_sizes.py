@@ -87,10 +87,12 @@ def test_members_see_all_sizes_and_a_giant_is_told_the_vote():
 def test_a_vote_says_the_share_of_the_weight_and_a_giants_risk():
     file = founded(100, 100, 100, 900)
     giant = Amendment(0, with_named_sizes(file, {"site3": 900})).words(file)
-    assert "site3 gets the size 900, which is up to about 75 % of the weight; with that" in giant
+    assert (
+        "site3 gets the size 900, which is about 75 % of the examples, and up to 40 % of the weight" in giant
+    )
     assert "backdoor" in giant
     grown = Amendment(0, with_named_sizes(file, {"site0": 150, "site1": 0})).words(file)
-    assert "site0 gets the size 150, which is up to about 27 % of the weight)" in grown
+    assert "site0 gets the size 150, which is about 27 % of the weight)" in grown
     assert "site1 loses its agreed size" in grown
     assert "backdoor" not in grown
 
@@ -99,7 +101,7 @@ def test_a_vote_names_who_becomes_a_giant_as_others_shrink_whatever_the_proposer
     file = founded(100, 100, 100, 100)
     after = with_named_sizes(file, {"site1": 1, "site2": 1, "site3": 0})
     forged = replace(after, members=(*after.members[:3], replace(peer(3, 10**9), name="other")))
-    assert "site0 keeps the size 100, which is up to about 96 % " in Amendment(0, forged).words(file)
+    assert "site0 keeps the size 100, which is about 96 % " in Amendment(0, forged).words(file)
     alone = founded(None, None, None, None)
     assert "perhaps nearly all" in Amendment(0, with_named_sizes(alone, {"site0": 5})).words(alone)
 
@@ -149,7 +151,8 @@ def test_rules_before_7_take_no_size():
 
 
 @pytest.mark.parametrize(
-    "texts", [["5"], ["=5"], ["a="], ["a=-1"], ["a=1.5"], ["a=1,000"], ["a=²"], ["a=" + "9" * 5000], ["a=1", "a=2"]]
+    "texts",
+    [["5"], ["=5"], ["a="], ["a=-1"], ["a=1.5"], ["a=1,000"], ["a=²"], ["a=" + "9" * 5000], ["a=1", "a=2"]],
 )
 def test_a_malformed_size_gets_one_short_line(texts):
     with pytest.raises(InvalidValueError, match=r"^(--size|the size of 'a')[^\n]{,200}$"):

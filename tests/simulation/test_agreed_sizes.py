@@ -47,7 +47,8 @@ def test_claimed_sizes_are_the_named_ones_cost_no_further_fit_and_name_the_giant
     assert [client.fits for client in own.values()] == [2] * 4
     assert last_of(claimed)["counted"] == 600
     (note,) = (one for one in claimed.notes if "backdoor" in one)
-    assert note.startswith("'big' has the agreed size 600: up to about 77 % of the weight")
+    assert note.startswith("'big' has the agreed size 600: about 77 % of the examples, and up to 40 %")
+    assert 0.3 < last_of(claimed)["weight"] < 0.45
 
 
 @pytest.mark.threat("W2")

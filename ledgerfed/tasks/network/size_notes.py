@@ -6,14 +6,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.measures.network_credit import NOTHING_NEW, Claim, earned_nothing
+from ledgerfed.measures.network_credit import AS_UNLIKE, NOTHING_NEW, Claim, earned_nothing, was_excused
 from ledgerfed.measures.network_sizes import vote_for
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
 from ledgerfed.node import Progress
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.task import Seat
 
@@ -29,6 +28,7 @@ class SizeNotes:
         self._epoch: int | None = None
         self._sizes: tuple[str, ...] = ()
         self._claims: dict[tuple[int, bool], Claim] = {}
+        self._excused: set[int] = set()
 
     def look(self, chain: ChainView) -> None:
         """Say the sizes at the start, and after an epoch that changes them."""
@@ -52,8 +52,10 @@ class SizeNotes:
         for verdict in (one for one in manifest.verdicts if one.index in names):
             name, claim = names[verdict.index], Claim.of(verdict)
             if earned_nothing(verdict):
-                weight = f"{verdict.weight / ONE:.0%} of the weight"
-                yield "round", f"{name} earned no reputation: it sent {NOTHING_NEW}, and had {weight}"
+                yield "round", f"{name} earned no weight and no reputation: it sent {NOTHING_NEW}"
+            if was_excused(verdict) and verdict.index not in self._excused:
+                self._excused.add(verdict.index)
+                yield "note", f"{name} was admitted {AS_UNLIKE}"
             if claim is not None and claim.is_short and self._is_news(verdict.index, claim):
                 remedy = f"; if that is true, {vote_for(name, claim.claimed)}" * claim.needs_agreement
                 yield "sizes", f"of {name}'s claim, {claim}{remedy}"

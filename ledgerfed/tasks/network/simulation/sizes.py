@@ -9,7 +9,7 @@ from typing import Any, Final, TypeAlias
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
 from ledgerfed.membership.stakes import with_sizes
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.sizes import require_size
@@ -80,6 +80,9 @@ class _TrainedAhead:
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
         return self._learner.evaluate(vector, round_number)
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        return evaluate_certified(self._learner, vector, round_number)
 
 
 def _plain(size: object) -> object:
