@@ -5,6 +5,7 @@ Scoring ends with its round, so a slow validator never falls behind by more than
 
 from __future__ import annotations
 
+import math
 from concurrent.futures import Future
 from dataclasses import dataclass
 
@@ -153,4 +154,6 @@ class OwnLoss:
 
 def _in_words(found: Evaluated) -> str:
     metrics = "".join(f"; {name} {value:.4g}" for name, value in found.metrics.items())
+    if math.isnan(found.loss):
+        return f"the client gives none{metrics}"
     return f"{found.loss:.4g} on {found.examples} examples{metrics}"
