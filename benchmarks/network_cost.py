@@ -83,14 +83,16 @@ class Cost:
     disk: float
 
 
-def measure(members: int, values: int, rounds: int, warm_up: int = 1, tree: Path = HERE) -> Cost:
+def measure(
+    members: int, values: int, rounds: int, warm_up: int = 1, tree: Path = HERE, flags: Sequence[str] = ()
+) -> Cost:
     """Print and return the cost of a round under the checkout `tree`."""
     readings: list[list[Reading]] = [[] for _ in range(members)]
     last = warm_up + rounds
     with (
         tempfile.TemporaryDirectory() as scratch,
         CONSOLE.status("founding") as status,
-        running_nodes(Path(scratch), [{"values": values}] * members, tree) as nodes,
+        running_nodes(Path(scratch), [{"values": values}] * members, tree, flags) as nodes,
     ):
         for place, count in certifications(nodes, last):
             if count in (warm_up, last):
@@ -154,6 +156,7 @@ def main(arguments: Sequence[str]) -> None:
     parser.add_argument("--values", type=int, nargs="+", default=[MEGA, 10 * MEGA])
     parser.add_argument("--rounds", type=int, help="measured; default: 4, and 1 beyond a million values")
     parser.add_argument("--warm-up", type=int, default=1, help="rounds before those; default: 1")
+    parser.add_argument("--full-windows", action="store_true", help="also with a member that waives none")
     parser.add_argument("--against", metavar="COMMIT", help="a commit, or the directory of a checkout")
     parser.add_argument(
         "--flower",
@@ -165,14 +168,16 @@ def main(arguments: Sequence[str]) -> None:
     if asked.warm_up < 1:
         parser.error(f"--warm-up {asked.warm_up} leaves no round to count from; give 1 or more")
     with tempfile.TemporaryDirectory() as scratch:
-        trees = {"this checkout": HERE}
+        trees: dict[str, tuple[Path, Sequence[str]]] = {"this checkout": (HERE, ())}
+        if asked.full_windows:
+            trees["with `--full-windows`"] = HERE, ("--full-windows",)
         if asked.against:
-            trees[asked.against] = checkout(asked.against, Path(scratch))
+            trees[asked.against] = checkout(asked.against, Path(scratch)), ()
         for values in asked.values:
             rounds, costs = asked.rounds or (4 if values <= MEGA else 1), {}
-            for name, tree in trees.items():
+            for name, (tree, flags) in trees.items():
                 CONSOLE.print(f"{name}: ", end="")
-                costs[name] = measure(asked.members, values, rounds, asked.warm_up, tree)
+                costs[name] = measure(asked.members, values, rounds, asked.warm_up, tree, flags)
             if asked.flower:
                 costs["Flower's gRPC server"] = measure_flower(asked.flower, asked.members, values, rounds)
             tell(values, costs)

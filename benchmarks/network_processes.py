@@ -36,12 +36,12 @@ CLIENT = f"{Path(__file__).with_name('network_plain_client.py')}:PlainClient"
 
 @contextmanager
 def running_nodes(
-    place: Path, options: Sequence[Mapping[str, object]], tree: Path = HERE
+    place: Path, options: Sequence[Mapping[str, object]], tree: Path = HERE, flags: Sequence[str] = ()
 ) -> Iterator[list[Running]]:
     """Yield the nodes of members whose clients have these `options`; the first one hosts the chain.
 
     All listen, and all settings are the defaults. Member i has the directory `place`/i. The code is that of
-    the checkout `tree`.
+    the checkout `tree`; the founder's `up` gets the `flags`.
     """
     program = sys.executable, "-P", "-c", MAIN
     code = {"PYTHONPATH": f"{tree}{os.pathsep}{tree / 'api'}"}
@@ -63,7 +63,7 @@ def running_nodes(
         run("init", "--name", "benchmark", "--members", str(len(options)), *client(0), "--file", str(file))
         address = f'address = "127.0.0.1:{three_ports()}"'
         file.write_text(re.sub(r'(?m)^address = "\S+"', address, file.read_text()))
-        nodes.append(Running(*program, "up", *founder, "--json", **code))
+        nodes.append(Running(*program, "up", *founder, *flags, "--json", **code))
         lines = json.loads(run("invite", *names, *founder, "--json"))["invitations"]
         for index, name in enumerate(names, 1):
             own = "--dir", str(place / str(index)), "--listen", f"127.0.0.1:{three_ports()}"

@@ -208,6 +208,13 @@ class RunKeywords(TypedDict, total=False):
         float,
         Option("Least seconds between polls of the chain while idle.", default=1.0, settings={"min": 0.01}),
     ]
+    full_windows: Annotated[
+        bool | None,
+        Option(
+            "Never waive the rest of a force or challenge window on the embedded chain; remembered.",
+            flag="--full-windows/--no-full-windows",
+        ),
+    ]
 
 
 class PortKeywords(TypedDict, total=False):

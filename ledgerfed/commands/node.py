@@ -103,7 +103,7 @@ def _run_of(given: RunKeywords, *, page: bool, following: tuple[Path, ...] = ())
         raise InvalidValueError(f"rounds is 1 or more, or None for no end; got {rounds}")
     if not poll >= 0.01:
         raise InvalidValueError(f"poll is 0.01 seconds or more; got {poll}")
-    return Run(rounds=rounds, poll=poll, page=page, following=following)
+    return Run(rounds=rounds, poll=poll, page=page, following=following, full_windows=given["full_windows"])
 
 
 def _require_family(name: str | None) -> None:

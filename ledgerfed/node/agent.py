@@ -89,6 +89,7 @@ class NodeAgent:
             awaited=self.task.awaited,
         )
         self._challenger = Challenger.of(node, self._validator)
+        self._declined_at = b""
         self.has_turn: Callable[[], bool] = lambda: True
         """Says whether the node may work on an update now, or lets another study go first."""
 
@@ -134,7 +135,15 @@ class NodeAgent:
         view = self.view
         is_open = view.phase is not Phase.SCORED and view.block < view.end
         is_left_out = view.phase is Phase.SEALED and not self._trainer.is_included()
-        return is_open and not is_left_out and self._challenger.is_content()
+        return is_open and not is_left_out and self.is_content()
+
+    def is_content(self) -> bool:
+        """Return whether the node has checked a certificate that may still fall, and holds no new proof."""
+        return self._challenger.is_content()
+
+    def owes_leaf(self) -> bool:
+        """Return whether the node may still publish a leaf in the open round, as things are now."""
+        return self._declined_at != self.view.opened_at and not self._trainer.has_answered()
 
     def under_way(self) -> dict[str, object]:
         """Return the current round, its phase, whose parts in it have come, and why this node sits out."""
@@ -245,12 +254,15 @@ class NodeAgent:
                 self._give_up()
                 return
         parts = self._with_consent(self._train)
+        self._declined_at = b"" if parts else node.chain.view.opened_at
         if node.chain.is_validator:
             parts += (self._relayer.acknowledge, self._relayer.while_open)
         self._take_parts(parts)
 
     def _train(self) -> None:
-        if self._news.joins() and self.has_turn():
+        if not self._news.joins():
+            self._declined_at = self.view.opened_at
+        elif self.has_turn():
             self._trainer.while_open(self._news.occasion() if self.node.timing.is_idle() else None)
 
     def _take_parts(self, parts: Iterable[Callable[[], None]]) -> None:

@@ -54,7 +54,7 @@ class NodeService:
 
     `wait` returns when a message arrives, or after so many seconds. `looks` says when to read the chain;
     without it, every `poll_seconds`. After each read, `on_members` is called with the members' addresses,
-    then `on_look`, which may wait a tick within a block.
+    then `on_step`, and then `on_look`, which may wait a tick within a block.
     `on_failure` gets each error that is waited out; the `fatal` ones are raised instead.
     `on_certified` is called with each certified round once its documents are here, oldest first; again after
     a restart only if the node died during the call. `moved` is as in `KeptShards`.
@@ -78,6 +78,7 @@ class NodeService:
     _looked_back_in: int = -1
     _called: tuple[int, float] = (-1, 0.0)
     _owes_call: bool = False
+    on_step: Callable[[], None] = lambda: None
 
     @cached_property
     def _shards(self) -> KeptShards:
@@ -151,6 +152,7 @@ class NodeService:
             before = self._progress()
             busy = self.agent.step(last_round) and self._progress() != before
             self.on_members(self.agent.witnesses.members())
+            self.on_step()
             self._owes_call = self._may_put_off_call()
             if not self._owes_call:
                 self._call()

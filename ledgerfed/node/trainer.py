@@ -161,6 +161,11 @@ class Trainer:
             self._publisher.publish_with_backoff(PAYLOAD, "payload", draft[_BOUND.size :])
         self._statements.show(opening)
 
+    def has_answered(self) -> bool:
+        """Return whether the node has committed in this round, or has found that it sits the round out."""
+        opened_at = self._chain.view.opened_at
+        return self._committed() is not None or (self._told is not None and self._told[0] == opened_at)
+
     def is_included(self) -> bool:
         """Return whether the node knows that the ledger holds its leaf of this round, or has made none."""
         mine = self._committed()

@@ -25,6 +25,7 @@ from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node.anchoring import Anchoring
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import ChainAccess
+from ledgerfed.runtime.chain.waiver_links import wants_full_windows
 from ledgerfed.runtime.control import Announce, Control, Stopped
 from ledgerfed.runtime.health.state_reporter import StateReporter
 from ledgerfed.runtime.members.addresses import readdressed
@@ -110,7 +111,10 @@ class _NodeProcess:
         """Connect to the chain and to the members, take part in rounds, and run the studies meanwhile."""
         with ExitStack() as stack:
             connected, links = self._connect(stack, setup)
+            waiver_seat = stack.enter_context(self.chain.waiving.seat())
             stack.enter_context(self.studies.running(connected, links))
+            if not wants_full_windows(self.home, self.run.full_windows):
+                stack.enter_context(self.chain.waivers_sent(links))
             duties = (door_duty, self.condition.duty, *self.duties, agreement_duty, _anchoring)
             rounds = Rounds(
                 connected=connected,
@@ -118,6 +122,7 @@ class _NodeProcess:
                 chain_duty=self.chain.duty,
                 duties=duties,
                 on_failure=self._failed,
+                waiver_seat=waiver_seat,
             )
             are_over = rounds.play(LINGER_SECONDS)
             links.require_sound()

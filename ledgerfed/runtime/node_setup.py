@@ -28,13 +28,15 @@ class Run:
     """What `up` and `join` are told each time about the run that they begin.
 
     It ends after the round `rounds`, or never; `poll` is the least seconds between idle looks. `following`
-    are the federation files of epochs to come. With `page` the browser shows the node's page.
+    are the federation files of epochs to come. With `page` the browser shows the node's page. With
+    `full_windows` the node waives none (`runtime.chain.waiver`); None: as at the last start.
     """
 
     rounds: int | None
     poll: float
     page: bool = False
     following: tuple[Path, ...] = ()
+    full_windows: bool | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

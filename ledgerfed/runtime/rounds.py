@@ -22,6 +22,7 @@ from ledgerfed.node.looks import Looks, hurried_pause
 from ledgerfed.node.privacy import mode_of
 from ledgerfed.protocol.hashing import EMPTY, to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
+from ledgerfed.runtime.chain.waiving import WaiverSeat
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.node_setup import NodeSetup, Run
@@ -55,7 +56,7 @@ class Rounds:
 
     After each of its steps come those of the `chain_duty`, the roster and the `duties`. `on_failure` gets
     each error that is waited out. What `is_study` rests while nothing happens, and raises NoMemberError when
-    the member is removed.
+    the member is removed. The `waiver_seat` learns after each step which blocks the agent can spare.
     """
 
     connected: Connected
@@ -64,6 +65,7 @@ class Rounds:
     duties: Sequence[Duty]
     on_failure: Callable[[LedgerFedError], None]
     is_study: bool = False
+    waiver_seat: WaiverSeat | None = None
     _has_started: bool = False
 
     def play(self, linger: float = 0.0) -> bool:
@@ -81,6 +83,8 @@ class Rounds:
         with ExitStack() as stack:
             running, seat = self._seat(roster)
             stack.callback(running.agent.task.close)  # work beside the agent ends before links and store do
+            if self.waiver_seat is not None:
+                stack.callback(self.waiver_seat.forget)
             duties = (self.chain_duty, roster.duty, *self.duties)
             steps = [stack.enter_context(duty(running)) for duty in duties]
             recorder = self.task.recorder(given.setup.file.config, seat)
@@ -163,6 +167,8 @@ class Rounds:
             fatal=(NoMemberError,) if self.is_study else (),
             moved=partial(_last_moved, running),
         )
+        if (seat := self.waiver_seat) is not None:
+            service.on_step = lambda: seat.look(agent, is_voting=roster.is_voting)
         if recorder is not None:
             service.on_certified = recorder.after_round
         return service

@@ -41,6 +41,8 @@ from ledgerfed.runtime.chain.embedded import (
 )
 from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
 from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
+from ledgerfed.runtime.chain.waiver_links import exchanging
+from ledgerfed.runtime.chain.waiving import Waiving
 from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.members.addresses import AddressWatch
 from ledgerfed.runtime.node_setup import NodeSetup
@@ -81,6 +83,7 @@ class ChainAccess:
         self._follower: ChainCopy | None = None
         self._copying = threading.Lock()
         self._rpc: SharedRpc | None = None
+        self.waiving = Waiving()
 
     def __enter__(self) -> Self:
         return self
@@ -187,6 +190,13 @@ class ChainAccess:
             self._notes = None
             with self._copying:
                 self._follower = None
+
+    def waivers_sent(self, links: ZenohTransport) -> AbstractContextManager[None]:
+        """Exchange waivers with the host meanwhile, on an embedded chain of the new kind."""
+        if self._place is None or links.federation.chain_id != EMBEDDED_ID:
+            return nullcontext()
+        skipping = None if self._hosting is None else self._hosting.skipping()
+        return exchanging(self.waiving, links, links.index, self._place.host, skipping)
 
     def keep_blocks(self, head: int) -> None:
         """Copy the embedded chain up to a block that this node, or one of its studies, has seen."""

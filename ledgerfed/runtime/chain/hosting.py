@@ -15,8 +15,10 @@ from ledgerfed.network.member_tls import MemberTls
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.web_server import listen
 from ledgerfed.node import NodeAgent
+from ledgerfed.protocol.change import VACANT
 from ledgerfed.runtime.chain.block_counting import BlockCounting
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID, label
+from ledgerfed.runtime.chain.skipping import Skipping
 from ledgerfed.runtime.own_port import opened_port
 from ledgerfed.runtime.storage.directory import bound, founded
 from ledgerfed.store.chain_place import OWN_CHAIN
@@ -55,6 +57,7 @@ class Hosting:
         is_closed = key is not None or chain_id == EMBEDDED_ID
         self._address = signer.address
         self._senders = {self._address, *(peer.address for peer in (file.members if file else ()))}
+        self._present = frozenset[bytes]()
         self._counting = BlockCounting()
         self._server = DevnetServer(
             home / OWN_CHAIN,
@@ -126,8 +129,13 @@ class Hosting:
         view = agent.view
         coming = () if view.next_epoch is None else view.next_epoch.addresses
         self._senders = {self._address, *view.members, *coming, view.owner, view.successor}
+        self._present = frozenset(view.members) - {VACANT}
         if self._counting.goes_on(agent):
             self._server.stay_awake(view.window)
+
+    def skipping(self) -> Skipping:
+        """Return what collects the present members' waivers, for the chain that runs."""
+        return Skipping(self._server.chain, lambda: self._present)
 
     def stay_awake(self) -> None:
         """Make the next STUDY_BLOCKS at the usual pace; for any thread."""

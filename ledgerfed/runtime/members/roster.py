@@ -44,11 +44,17 @@ class Roster:
         self._kept = read_federation_file(self._paths[0])
         self._book: AddressBook | None = None
         self._follower: FileFollower | None = None
+        self._voting: Voting | None = None
 
     @property
     def named(self) -> Sequence[Validators]:
         """The committees that the files name."""
         return [file.validators for file in (self._kept, *self._given)]
+
+    @property
+    def is_voting(self) -> bool:
+        """Whether the node counts blocks until it sends a motion that has enough votes."""
+        return self._voting is not None and self._voting.is_sending
 
     def seat(self, ledger: LedgerGateway, store: Store) -> tuple[int, tuple[Peer, ...]]:
         """Return this node's registry index, and all members."""
@@ -73,7 +79,7 @@ class Roster:
         """Keep the federation file current, pass votes on, and carry out what has enough of them."""
         self._book = AddressBook(running.transport, self._paths)
         follower = self._follower = FileFollower(running, self._kept)
-        voting = Voting(running)
+        voting = self._voting = Voting(running)
 
         def look() -> None:
             is_asked = follower.look((*self._given, *voting.planned(follower.file)))

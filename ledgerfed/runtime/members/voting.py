@@ -74,6 +74,11 @@ class Voting:
         self._send_at = 0
         running.transport.subscribe(BALLOT, running.agent.index)
 
+    @property
+    def is_sending(self) -> bool:
+        """Whether a motion has enough votes, so that the voters take turns to send it."""
+        return self._carried is not None
+
     def planned(self, file: FederationFile) -> tuple[FederationFile, ...]:
         """Read this member's votes, and return the files to which they may lead from `file`."""
         if self._has_changed(ballot_box.OWN):

@@ -67,6 +67,7 @@ class StudyRunner:
             end=end,
             members=lambda: self._members(links),
             keep_blocks=self._chain.keep_blocks,
+            waiving=self._chain.waiving,
         )
         over = threading.Event()
         tending = threading.Thread(target=self._tend, args=(shared, over), name="studies", daemon=True)

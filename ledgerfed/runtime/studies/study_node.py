@@ -44,6 +44,7 @@ from ledgerfed.network.study_transport import StudyTransport
 from ledgerfed.node.reporting import NO_UPDATE
 from ledgerfed.node.service import missing_rounds
 from ledgerfed.runtime.chain.block_counting import BlockCounting
+from ledgerfed.runtime.chain.waiving import WaiverSeat, Waiving
 from ledgerfed.runtime.control import Stopped
 from ledgerfed.runtime.health.state_reporter import StateReporter
 from ledgerfed.runtime.members.roster import Roster
@@ -75,6 +76,7 @@ class Shared:
     end: Callable[[Exception], None]
     members: Callable[[], frozenset[bytes]]
     keep_blocks: Callable[[int], None]
+    waiving: Waiving
 
 
 class StudyNode:
@@ -90,6 +92,7 @@ class StudyNode:
         self._control = replace(shared.consortium.control, tell=tell, stop=threading.Event())
         self._joined = file_stamp(folder / JOINED)
         self._note: StateReporter | None = None
+        self._waiver_seat: WaiverSeat | None = None
         self._wake: Callable[[], None] = lambda: None
         self._departures: tuple[object, Departures] = None, Departures()
         self._seen: object = None
@@ -123,6 +126,7 @@ class StudyNode:
     def _try_until_over(self) -> None:
         shared, control = self._shared, self._control
         with suppress(Stopped), pausing_by(control.pause), ExitStack() as stack:
+            self._waiver_seat = stack.enter_context(shared.waiving.seat())
             if not self._holds_folder(stack):
                 return
             note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
@@ -187,6 +191,7 @@ class StudyNode:
                 duties=(self._members_duty, note.duty, self._shared.turns.duty),
                 on_failure=on_failure,
                 is_study=True,
+                waiver_seat=self._waiver_seat,
             ).play()
 
     def _connect(self, stack: ExitStack) -> Connected:
