@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 _RIVALS_COST = 50
 """How many times as long a series takes with the baselines."""
+_MOST_ROUNDS = 20
 _ALL_ERRORS = "--json has all"
 
 
@@ -42,11 +43,14 @@ def simulate(
     rounds: Annotated[
         int | None,
         typer.Option(
-            min=1, max=20, help="How many rounds forecasts get; default: 2, or up to 4 secure sums."
+            min=1, help="How many rounds; default: an app's own, and 2 or up to 4 secure sums for forecasts."
         ),
     ] = None,
     output: Annotated[
-        Path | None, typer.Option("--output", "-o", help="Write all forecasts or risks to this file.")
+        Path | None,
+        typer.Option(
+            "--output", "-o", help="Write all forecasts or risks, or an app's weights, to this file."
+        ),
     ] = None,
     picture: options.Picture = None,
     keep_unusual: options.KeepUnusual = False,
@@ -84,6 +88,21 @@ def simulate(
     ridge: Annotated[
         float | None, typer.Option(help="Risk: the ridge penalty, 0 for inference; default: by vote.")
     ] = None,
+    client: Annotated[
+        str | None,
+        typer.Option(metavar="FOLDER", help="A Flower app that --members nodes run, without tables."),
+    ] = None,
+    python: Annotated[
+        str | None, typer.Option(metavar="PATH", help="App: the interpreter that has its Flower.")
+    ] = None,
+    option: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="KEY=VALUE", help="App: a key of its run config, or else node config; repeatable."
+        ),
+    ] = None,
+    rule: Annotated[str | None, typer.Option(help="App: the aggregation rule, in place of its own.")] = None,
+    top_k: Annotated[float | None, typer.Option(help="App: the share of differences to send.")] = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -96,7 +115,39 @@ def simulate(
     Example: ledgerfed simulate outcomes.csv --task risk --modality labs=labs.csv --member-col hospital
 
     Example: ledgerfed simulate trial.csv --task risk --target died --member-col site --predictors age,sex
+
+    Example: ledgerfed simulate --client path/to/flower-app --members 10 -o weights.safetensors
     """
+    if client is not None:
+        from ledgerfed.cli.simulate_app import simulate_app
+
+        of_tables = {
+            **{"horizon": horizon, "level": level, "target": target, "time": time, "series": series},
+            **{
+                "hostile": hostile,
+                "plot": picture,
+                "keep_unusual": keep_unusual or None,
+                "modality": modality,
+            },
+            **{"member_col": member_col, "cases": cases, "ignore": ignore, "freq": freq, "agg": agg},
+            **{"timezone": timezone, "country": country, "sheet": sheet, "jobs": jobs, "family": family},
+            **{"epsilon": epsilon, "delta": delta, "predictors": predictors, "categories": categories},
+            **{"min_events": min_events, "ridge": ridge, "privacy": None if privacy == "open" else privacy},
+            "task": None if task in ("forecast", "network") else task,
+        }
+        _require_no_tables(files or (), of_tables)
+        given = {"members": members, "rounds": rounds, "python": python, "rule": rule, "top_k": top_k}
+        simulate_app(client, option or (), given, output, as_json=as_json)
+        return
+    for name, value in {"python": python, "option": option, "rule": rule, "top-k": top_k}.items():
+        if value not in (None, []):
+            raise ConfigurationError(
+                f"--{name} belongs to a Flower app; name it with --client, or remove that"
+            )
+    if rounds is not None and rounds > _MOST_ROUNDS:
+        raise typer.BadParameter(
+            f"{rounds} is not in the range 1<=x<={_MOST_ROUNDS}.", param_hint="'--rounds'"
+        )
     if task == "forecast":
         _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
@@ -108,7 +159,10 @@ def simulate(
     places = named_places(modality)
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
     if require_task(task) == NETWORK:
-        raise ConfigurationError("a network is simulated in Python: ledgerfed.simulate_network(clients)")
+        raise ConfigurationError(
+            "name a Flower app with --client FOLDER; other networks are simulated in Python: "
+            "ledgerfed.simulate_network(clients)"
+        )
     if task == STATISTICS:
         raise ConfigurationError(
             'a study is simulated in Python: ledgerfed.simulate_statistics(df, member_col="site")'
@@ -189,6 +243,15 @@ def _require_absent(task: str, **given: object) -> None:
             raise ConfigurationError(
                 f"--{name.replace('_', '-')} belongs to --task {task}; remove one of the two"
             )
+
+
+def _require_no_tables(files: Sequence[Path], given: Mapping[str, object]) -> None:
+    """Raise ConfigurationError if a table or one of these options stands beside `--client`."""
+    flags = (f"--{name.replace('_', '-')}" for name, value in given.items() if value not in (None, []))
+    for word in (*map(str, files), *flags):
+        raise ConfigurationError(
+            f"{word} has no effect, as an app reads its own data; remove it, or give the app an --option"
+        )
 
 
 def _steps(horizon: str | None) -> int:

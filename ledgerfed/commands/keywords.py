@@ -107,7 +107,8 @@ class ClientKeywords(TypedDict, total=False):
     client: Annotated[
         str | None,
         Option(
-            "Network: your client, or the function that makes it; `transformer` is the built-in one.",
+            "Network: your client, the function that makes it, or a Flower app's folder; `transformer` is "
+            "the built-in one.",
             settings={"metavar": "FILE.py:NAME"},
         ),
     ]
@@ -124,7 +125,8 @@ class ClientKeywords(TypedDict, total=False):
         Mapping[str, Any] | None,
         _pairs(
             "option",
-            "A keyword for what makes the client; statistics: plan, size, allow_restart, same_rows. "
+            "A keyword for what makes the client, or a key of an app's run or node config; "
+            "statistics: plan, size, allow_restart, same_rows. "
             "Repeatable.",
         ),
     ]

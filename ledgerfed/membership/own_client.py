@@ -30,7 +30,7 @@ _TABLES: Final = ("options", "config")
 class OwnClient:
     """A member's settings for its worker; None stands for the default.
 
-    `client` is `file.py:name` or `module:name`, or TRANSFORMER. It runs under the
+    `client` is `file.py:name` or `module:name`, a Flower app's folder, or TRANSFORMER. It runs under the
     interpreter `python`, in the folder `workdir`, for at most `time_limit` seconds a call. `options` are the
     keywords of the function that makes it, and `config` is given to its methods, as a Flower server's is.
     `public` is the member's copy of the data set for distillation. `size` is what it states as its size.
@@ -54,10 +54,10 @@ class OwnClient:
             if (text := getattr(self, name)) is not None and not (isinstance(text, str) and text.strip()):
                 raise InvalidValueError(f"{name} is a text in quotes that is not empty, got {text!r}")
         place, _, name = (self.client or "").rpartition(":")
-        if self.spec is not None and not (place and name.isidentifier()):
+        if self.spec is not None and self.folder is None and not (place and name.isidentifier()):
             raise InvalidValueError(
-                f"client names a file or module and an object in it, such as client.py:make_client; got "
-                f"{self.client!r}"
+                f"client names a file or module and an object in it, such as client.py:make_client, or "
+                f"a Flower app's folder; got {self.client!r}"
             )
         if self.mlflow not in (None, OFF):
             checked_tracking_uri(self.mlflow)
@@ -124,6 +124,13 @@ class OwnClient:
         place = (self.client or "").rpartition(":")[0]
         return place if place.endswith(".py") else None
 
+    @property
+    def folder(self) -> str | None:
+        """The folder of a Flower app; None for any other client."""
+        spec = self.spec or ""
+        is_path = bool(spec) and ":" not in os.path.basename(spec) and not spec.endswith(".py")
+        return spec if is_path else None
+
     def resolved(self, base: Path) -> OwnClient:
         """Return the settings with absolute paths; relative ones start at `base`, the default `workdir`."""
 
@@ -136,6 +143,8 @@ class OwnClient:
             python = _interpreter(absolute((is_command and shutil.which(python)) or python))
         if client is not None and self.file is not None:
             client = absolute(self.file) + client.removeprefix(self.file)
+        if self.folder is not None:
+            client = absolute(self.folder)
         if self.spec is not None or workdir is not None:
             workdir = absolute(workdir or ".")
         public = self.public and absolute(self.public)

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
-
-import ledgerfed as lf
-from tests.support.flower_apps import (
+from support.flower_apps import (
     LEGACY_CLIENT,
     LEGACY_SERVER,
     calls,
@@ -13,6 +11,8 @@ from tests.support.flower_apps import (
     needs_flower,
     write_app,
 )
+
+import ledgerfed as lf
 
 
 def simulated(app, *arguments, **keywords):

@@ -46,7 +46,9 @@ class Survey:
     """What an app is, before any round.
 
     `model` is its first one by name; it is empty for a lone ClientApp with handlers. `plan` has the keys that
-    its `strategy` maps to, and `notes` what has no counterpart; a lone ClientApp has neither.
+    its `strategy` maps to, and `notes` what has no counterpart; a lone ClientApp has neither. The
+    strategy lets at least `fewest` nodes train, whatever its fraction is. `node_config` is what the member's
+    options give.
     """
 
     model: dict[str, Array]
@@ -55,6 +57,8 @@ class Survey:
     notes: tuple[str, ...]
     mods: tuple[str, ...]
     evaluates: bool
+    fewest: int
+    node_config: Config
 
 
 class HostedApp:
@@ -90,6 +94,8 @@ class HostedApp:
             notes=tuple(head["notes"]),
             mods=tuple(head["mods"]),
             evaluates=head["evaluates"],
+            fewest=head.get("fewest", 0),
+            node_config=head["node_config"],
         )
 
     def train(self, member: AppMember, step: int, model: list[Array]) -> tuple[list[Array], int, Metrics]:

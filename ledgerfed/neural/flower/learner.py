@@ -13,6 +13,7 @@ from ledgerfed.neural.learner import Evaluated, Trained, Vector
 from ledgerfed.neural.round_config import ordinal_of
 from ledgerfed.protocol.network_basis import NetworkBasis
 
+NO_DISTILLATION: Final = "a Flower app shares weights, and does not distil; leave out the public data set"
 NO_LOSS: Final = (
     "the app's ClientApp gives no loss, so no update is scored and only the direction gate and the rule "
     "defend the model; let an @app.evaluate() handler return one, or name it with the option loss_metric=NAME"

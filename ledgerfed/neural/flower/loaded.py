@@ -73,6 +73,7 @@ class LoadedApp:
                 central=self._options.calls_evaluate_fn,
             )
         run.rounds = rounds or run.rounds
+        run.have_nodes(request["nodes"])
         return run
 
     def _survey(self, request: Request, _: list[Array]) -> Message:
@@ -89,12 +90,12 @@ class LoadedApp:
             api, strategy, model = run.start.api, run.start.strategy, run.first
             if request["founds"] and overrides_aggregation(api, strategy):
                 try_aggregation(api, strategy, model)
-            share = min(1.0, run.sample_size(request["nodes"]) / request["nodes"])
-            if not share:
+            fraction, fewest = getattr(strategy, api.fraction), getattr(strategy, api.minimums[0])
+            if not fraction:
                 raise RefusedAppError(f"the app's {api.fraction} is 0, so nobody would train; raise it")
             one = mapped(strategy)
-            plan = one.plan | {"rounds": run.start.rounds} | ({"fraction": share} if share < 1 else {})
-            found |= {"strategy": one.name, "plan": plan, "notes": one.notes}
+            plan = one.plan | {"rounds": run.start.rounds, "fraction": fraction}
+            found |= {"strategy": one.name, "plan": plan, "fewest": fewest, "notes": one.notes}
         arrays = model.to_numpy_ndarrays()
         names = self._legacy_names(request, arrays) if client_app.is_legacy(self._client) else None
         return found | {"names": names or list(model)}, arrays

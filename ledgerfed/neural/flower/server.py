@@ -70,7 +70,13 @@ class ServerRun:
         """Whether the strategy runs, or has run."""
         return self._at != _START
 
-    def sample_size(self, nodes: int) -> int:
+    def have_nodes(self, nodes: int) -> None:
+        """Show the strategy so many nodes, or as many as it would otherwise wait for."""
+        self._grid.nodes = max(
+            nodes, *(getattr(self.start.strategy, name) for name in self.start.api.minimums)
+        )
+
+    def _sample_size(self, nodes: int) -> int:
         """Return how many of so many nodes Flower lets train in a round."""
         api, strategy = self.start.api, self.start.strategy
         return max(int(nodes * getattr(strategy, api.fraction)), int(getattr(strategy, api.minimums[0])))
@@ -150,8 +156,6 @@ class ServerRun:
             raise RefusedAppError("the ServerApp starts a second strategy; make a study of each")
         self._start = start
         api, strategy = start.api, start.strategy
-        least = (getattr(strategy, name) for name in api.minimums)
-        self._grid.nodes = max(self._grid.nodes, *least)  # or the strategy waits for ever
         self._pause(_START)
         for kind in (TRAIN, EVALUATE):
             configure = getattr(strategy, api.configure[kind])
@@ -176,7 +180,7 @@ class ServerRun:
             )
         if kind == EVALUATE:
             self._evaluation = contents[0] if contents else self._evaluation
-        elif not contents or len(contents) != self.sample_size(self._grid.nodes):
+        elif not contents or len(contents) != self._sample_size(self._grid.nodes):
             raise RefusedAppError(
                 f"{what} chooses {len(contents)} of {self._grid.nodes} nodes itself, and the ledger draws "
                 f"them here; set {api.fraction} instead"

@@ -18,13 +18,13 @@ _OF_THE_APP: Final = ("rounds", "fraction", "optimizer", PROXIMAL_MU)
 """An app that does not set one of these asks for it to be off."""
 
 
-def plan_with_app(survey: Survey, chosen: NetworkPlan) -> tuple[NetworkPlan, tuple[str, ...]]:
-    """Return the app's plan with what its founder has `chosen` instead, and notes that say so.
+def plan_with_app(survey: Survey, chosen: NetworkPlan, members: int) -> tuple[NetworkPlan, tuple[str, ...]]:
+    """Return the app's plan for so many members with what its founder has `chosen`, and notes on that.
 
     Raises:
         FitError: no plan can hold one of the app's values.
     """
-    asked = _asked(survey)
+    asked = _asked(survey, members)
     plan = asked.changed(chosen)
     notes = []
     if survey.strategy is not None:
@@ -36,19 +36,20 @@ def plan_with_app(survey: Survey, chosen: NetworkPlan) -> tuple[NetworkPlan, tup
     return plan, (*notes, *survey.notes, *about_client(survey))
 
 
-def differences_from(survey: Survey, in_force: NetworkPlan) -> Iterator[str]:
+def differences_from(survey: Survey, in_force: NetworkPlan, members: int) -> Iterator[str]:
     """Yield a line for each value that a member's copy of the app has otherwise than the federation."""
     if survey.strategy is not None:
-        for name, own, agreed in _differences(_asked(survey), in_force):
-            flag = f"--{name.replace('_', '-')} {own}"
+        for name, own, agreed in _differences(_asked(survey, members), in_force):
             yield (
-                f"your app's {survey.strategy} has {name} = {own}, but {agreed} is in force; check your copy "
-                f"and its run config, or ask for `ledgerfed config propose {flag}`"
+                f"your app's {survey.strategy} has {name} = {own}, but {agreed} is in force, and applies; "
+                "unless the founder chose that, compare your copy and its run config with the founder's"
             )
 
 
 def about_client(survey: Survey) -> Iterator[str]:
-    """Yield which mods apply."""
+    """Yield which mods apply, and which options are node config, as a misspelt key of the run config is."""
+    if survey.strategy is not None and survey.node_config:
+        yield f"the app's node config has {', '.join(survey.node_config)}"
     if survey.mods:
         yield f"the app's mods apply: {', '.join(survey.mods)}"
 
@@ -59,11 +60,12 @@ def proximal_in_force(survey: Survey, in_force: NetworkPlan) -> dict[str, float]
     return {PROXIMAL_MU: mu, "proximal-mu": mu} if mu or PROXIMAL_MU in survey.plan else {}
 
 
-def _asked(survey: Survey) -> NetworkPlan:
+def _asked(survey: Survey, members: int) -> NetworkPlan:
+    share = max(survey.plan.get("fraction", 1), survey.fewest / members)
     try:
         if survey.plan.get("rounds") == 0:
             raise InvalidValueError("it has no rounds; give it at least one")
-        return NetworkPlan.written(survey.plan)
+        return NetworkPlan.written(survey.plan | {"fraction": share if share < 1 else None})
     except InvalidValueError as error:
         raise FitError(f"the app's {survey.strategy} cannot run here: {error}") from error
 

@@ -12,6 +12,8 @@ from ledgerfed.protocol.hashing import to_hex
 
 CERTIFIED: Final = "certified.json"
 """The certified rounds of a network (`tasks.network.record`)."""
+APP_STATE: Final = "app-state.safetensors"
+"""The `Context.state` of a member's Flower app."""
 OWN_MODEL: Final = "own-model.safetensors"
 """The model of a member that distils."""
 PERSONAL: Final = "personal.safetensors"

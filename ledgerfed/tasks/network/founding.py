@@ -6,23 +6,28 @@ founding that was interrupted keeps its own: its contract may be paid for.
 
 from __future__ import annotations
 
+import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from shutil import rmtree
 from tempfile import mkdtemp
 
-from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.deployment import KEPT
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.membership.vector_plan import TURNED_OFF, NetworkPlan
 from ledgerfed.neural.client_calls import Array
-from ledgerfed.neural.clients import ClientLearner, basis_of, found
+from ledgerfed.neural.clients import ClientLearner, basis_of, found, to_arrays
 from ledgerfed.neural.distillation import found_distillation
+from ledgerfed.neural.flower.hosting import AppMember, HostedApp, Survey
+from ledgerfed.neural.flower.learner import NO_DISTILLATION, NO_LOSS, first_model
+from ledgerfed.neural.learner import Vector
 from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.neural.worker import WorkerClient
@@ -38,11 +43,16 @@ from ledgerfed.tasks.network.settings import NetworkDecisions
 
 @dataclass(frozen=True, slots=True)
 class Genesis:
-    """What a founder's client begins with; `seconds` is how long it takes to evaluate that, if measured."""
+    """What a founder's client begins with; `seconds` is how long it takes to evaluate that, if measured.
+
+    `app` is set if the client is a Flower app, and `notes` say how the client was loaded.
+    """
 
     basis: NetworkBasis
     shards: tuple[bytes, ...]
     seconds: float = 0.0
+    app: Survey | None = None
+    notes: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, arrays: Mapping[str, Array]) -> Genesis:
@@ -65,17 +75,41 @@ def client_genesis(
     """
     public = None if client.public is None else read_public(Path(client.public))
     with loading(client, tell), worker:
+        worker.start()
+        if worker.is_app:
+            if public is not None:
+                raise FitError(NO_DISTILLATION)
+            return _app_genesis(worker, client, timed=timed)
         if public is not None:
             basis, shards = found_distillation(worker, public, config=client.config)
             return Genesis(basis, tuple(shards))
         basis, shards = found(worker, builtin=builtin, config=client.config)
         if not timed:
             return Genesis(basis, tuple(shards))
-        model = vector_model(basis.hash(), 0, basis.size, basis.initial)
-        vector = read_model(basis, model, {keccak(shard): shard for shard in shards}.__getitem__)
+        vector = _first_vector(basis, shards)
         began = time.monotonic()
         ClientLearner(worker, basis, client.config).evaluate(vector, 1)
-        return Genesis(basis, tuple(shards), time.monotonic() - began)
+        return Genesis(basis, tuple(shards), time.monotonic() - began, notes=worker.notes)
+
+
+def _app_genesis(worker: WorkerClient, client: OwnClient, *, timed: bool) -> Genesis:
+    member = AppMember(config=client.config)
+    app = HostedApp(worker, worker, [member], FEWEST_MEMBERS)
+    survey = app.survey(founds=True)
+    basis, shards = first_model(survey)
+    genesis = Genesis(basis, tuple(shards), app=survey, notes=worker.notes)
+    if not timed:
+        return genesis
+    model = to_arrays(basis.tensors, _first_vector(basis, shards))
+    began = time.monotonic()
+    has_loss = not math.isnan(app.evaluate(member, 1, model).loss)
+    notes = genesis.notes if has_loss else (*genesis.notes, NO_LOSS)
+    return replace(genesis, seconds=time.monotonic() - began, notes=notes)
+
+
+def _first_vector(basis: NetworkBasis, shards: Sequence[bytes]) -> Vector:
+    model = vector_model(basis.hash(), 0, basis.size, basis.initial)
+    return read_model(basis, model, {keccak(shard): shard for shard in shards}.__getitem__)
 
 
 def in_scratch(make: Callable[[Path], Genesis]) -> Genesis:

@@ -22,7 +22,7 @@ from ledgerfed.aggregation.shards import max_shard_bytes
 from ledgerfed.consensus.draw import drawn
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.neural.gossip import Shown, distrusted, gossip
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis
@@ -67,6 +67,9 @@ class Gossiping:
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
         return self._learner.evaluate(vector, round_number)
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        return evaluate_certified(self._learner, vector, round_number)
 
     def train(self, vector: Vector, round_number: int) -> Trained:
         config = self._node.chain.config

@@ -17,6 +17,7 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.tasks.network.app_plan import plan_with_app
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.settings import MOST_SECONDS, NetworkDecisions, model_in_words
 from ledgerfed.tasks.network.vector_task import decisions_of
@@ -55,7 +56,10 @@ def measured(
             request.tell(event.name, event.detail, **event.fields)
 
     genesis = try_out(replace(founder, client=request.client.resolved(Path.cwd())), CallbackReporter(heard))
-    decisions = decisions_of(founder)
+    decisions, of_client = decisions_of(founder), genesis.notes
+    if genesis.app is not None:
+        plan, on_plan = plan_with_app(genesis.app, decisions.plan, decisions.members)
+        decisions, of_client = replace(decisions, plan=plan), (*on_plan, *of_client)
     config = replace(decisions, basis=genesis.basis).configuration(decisions.members, BLOCK_SECONDS)
     needed = min(ceil(SLOWER * (decisions.members + 1) * genesis.seconds), MOST_SECONDS)
     decisions = replace(
@@ -63,6 +67,7 @@ def measured(
     )
     choices = (
         *_about_model(genesis.basis),
+        *of_client,
         *more,
         *draw_notes(config, decisions.members),
         f"privacy is {'; '.join(promises(config))}",

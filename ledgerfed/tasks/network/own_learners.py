@@ -21,16 +21,18 @@ from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import CLIENT_LOG
 from ledgerfed.tasks.network.files import OWN_MODEL, PERSONAL
+from ledgerfed.tasks.network.own_app import OwnApp
 from ledgerfed.tasks.network.second_worker import FirstWorker, Scorer
 
 
 @dataclass(frozen=True, slots=True)
 class Learners:
-    """A member's `trainer`, and the `scorer` that can evaluate meanwhile."""
+    """A member's `trainer`, and the `scorer` that can evaluate meanwhile; with an `app`, both are its."""
 
     trainer: Learner
     scorer: Learner
     workers: tuple[WorkerClient, ...] = ()
+    app: OwnApp | None = None
 
     def rest(self) -> None:
         """End the workers until they are called again."""
@@ -52,8 +54,9 @@ def require_own_client(site: Site, name: str, basis: NetworkBasis) -> None:
     client = site.client
     if client.spec is None or site.source.place or site.modalities:
         raise ConfigurationError(
-            f"the members of {name!r} train clients of their own; name yours with --client FILE.py:NAME, and "
-            "no table: the client reads its own data, which --option KEY=VALUE can name"
+            f"the members of {name!r} train clients of their own; name yours with --client FILE.py:NAME or "
+            "a Flower app's folder, and no table: the client reads its own data, which --option KEY=VALUE "
+            "can name"
         )
     if basis.public is not None and client.public is None:
         raise ConfigurationError(
@@ -79,6 +82,16 @@ def client_learners(
     with ExitStack() as stack:
         first = stack.enter_context(worker())
         first.personal = PersonalFile(site.home / PERSONAL)
+        with loading(client, site.tell):
+            first.start()
+        for line in first.notes:
+            site.tell.once("note", line)
+        if first.is_app:
+            second = stack.enter_context(worker())
+            with loading(client, site.tell):
+                app = OwnApp.checked(first, second, site.home, client.config, basis)
+            yield Learners(trainer=app.learner, scorer=app.learner, workers=(first, second), app=app)
+            return
         own: ClientLearner | DistillingLearner
         if client.public is not None:  # it scores by its own trained model, without a call of the client
             public, state = read_public(Path(client.public)), site.home / OWN_MODEL

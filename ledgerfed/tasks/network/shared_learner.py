@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.released import keep_released
 
 
@@ -47,12 +47,12 @@ class LearnerSession:
         return found
 
     def next_evaluation(self, read: Callable[[], Vector], round_number: int) -> Callable[[], Evaluated]:
-        """Take a place in the queue now, and return the job that evaluates what `read` gives; it must run."""
+        """Take a place in the queue now, and return the job that evaluates a certified model; it must run."""
         self._line_up()
 
         def evaluate() -> Evaluated:
             with self._turn(is_lined_up=True):
-                return self._shared.learner.evaluate(read(), round_number)
+                return evaluate_certified(self._shared.learner, read(), round_number)
 
         return evaluate
 

@@ -79,8 +79,10 @@ class NetworkTraining(VectorTask):
         basis = settings.require_basis()
         require_mlflow(site.client.mlflow)
         site.tell("model", f"{settings.name!r} trains {model_in_words(basis)}")
-        with self.learners(self.newcomer(site, settings), settings.name, basis):
+        with self.learners(self.newcomer(site, settings), settings.name, basis) as learners:
             site.tell("client", "your client fits it")
+            for line in learners.app.notes(settings.plan, settings.members) if learners.app else ():
+                site.tell.once("note", line)
 
     def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:
         """Return a newcomer's site as its node would have it; ConfigurationError: an option has no use."""

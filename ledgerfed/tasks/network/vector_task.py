@@ -18,6 +18,7 @@ from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
@@ -29,13 +30,14 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.task import Recorder, Seat, Task, refuse_options
 from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
-from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL, PERSONAL
+from ledgerfed.tasks.network.files import APP_STATE, CERTIFIED, OWN_MODEL, PERSONAL
 from ledgerfed.tasks.network.founding import Genesis, in_scratch, with_basis
 from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork
 from ledgerfed.tasks.network.lines import network_text, without_rounds
 from ledgerfed.tasks.network.member import kept_blobs, open_network
 from ledgerfed.tasks.network.member_metrics import member_metrics
+from ledgerfed.tasks.network.own_app import AppNetwork
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.record import NetworkRecord
 from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
@@ -139,16 +141,21 @@ class VectorTask(Task):
             member_metrics(site) as metrics,
             self.learners(replace(site, client=client), config.name, basis) as learners,
         ):
-            yield lambda node: NodeNetwork(
-                node, Gossiping(node, learners.trainer), learners.scorer, metrics, rest=learners.rest
-            )
+
+            def node_task(node: NodeContext) -> NodeNetwork:
+                if learners.app is not None:
+                    return AppNetwork(node, learners.app, metrics, learners.rest)
+                trainer = Gossiping(node, learners.trainer)
+                return NodeNetwork(node, trainer, learners.scorer, metrics, learners.rest)
+
+            yield node_task
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         del config
         return NetworkRecord(site.home, seat, size=site.client.size)
 
     def files(self, home: Path) -> Iterable[Path]:
-        return home / CERTIFIED, home / OWN_MODEL, home / PERSONAL, home / METRICS
+        return home / CERTIFIED, home / OWN_MODEL, home / PERSONAL, home / APP_STATE, home / METRICS
 
     def kept_blobs(self, home: Path) -> Iterable[bytes]:
         return kept_blobs(home)
@@ -157,6 +164,7 @@ class VectorTask(Task):
         words = {
             OWN_MODEL: "the member's own model",
             PERSONAL: "its personal layers",
+            APP_STATE: "its app's state",
             METRICS: "the metrics of its client",
         }
         return [kind for name, kind in words.items() if name in names]

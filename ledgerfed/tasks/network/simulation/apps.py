@@ -71,7 +71,11 @@ class AppArguments:
         if len(each) != count:
             raise InvalidValueError(f"node_config has {len(each)} entries for {count} members; give each one")
         tables = (_table("node_config", one) for one in each)
-        return [{"partition-id": at, "num-partitions": count, **one} for at, one in enumerate(tables)]
+        usual = ({"partition-id": at, "num-partitions": count} for at in range(count))
+        return [
+            {key: value for key, value in own.items() if key not in (self.options or {})} | one
+            for own, one in zip(usual, tables, strict=True)
+        ]
 
 
 @contextmanager
@@ -94,7 +98,7 @@ def app_members(
             )
         app = HostedApp(worker, worker, members, len(members))
         survey = app.survey(founds=True)
-        plan, notes = plan_with_app(survey, replace(chosen, rounds=rounds))
+        plan, notes = plan_with_app(survey, replace(chosen, rounds=rounds), len(members))
         basis, genesis = first_model(survey)
         app.rounds = plan.rounds or ROUNDS
         for member in members:
