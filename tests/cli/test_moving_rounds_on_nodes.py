@@ -32,7 +32,7 @@ def test_moved_rounds_stay_away_through_a_restore_and_are_in_the_final_bundle(no
     nodes.found(dict.fromkeys(PARTNERS, ""))
     for name in nodes:
         nodes.hear(name, "started")
-    done(f"study propose tiny {tiny(0)} --rounds 7 --write tiny.toml")
+    done(f"study propose tiny {tiny(0)} --rounds 9 --write tiny.toml")
     file = Path("tiny.toml")
     file.write_text(file.read_text().replace("stale_rounds = 8", "stale_rounds = 0"))
     done("study propose tiny --file tiny.toml --purpose Test")
@@ -40,13 +40,13 @@ def test_moved_rounds_stay_away_through_a_restore_and_are_in_the_final_bundle(no
         until(lambda: "tiny" in lf.consortium(name).studies, lambda: "the proposal", seconds=SECONDS)  # noqa: B023
         done(f"study approve tiny --yes --dir {name} {tiny(seed)}")
 
-    certified("south", 4)
-    first = json.loads(done("audit move --dir south --study tiny -o 1.zip --json"))
+    certified("south", 6)
+    first = json.loads(done("audit move --dir south --study tiny -o 1.zip --keep 4 --json"))
     assert first["moved_through"] >= 2
     gone = {*shards_in(Path("1.zip")).places} - stored("south", "1.zip")
     assert len(gone) == first["shards"] >= 6
-    certified("south", 7)
-    assert lf.move_rounds("2.zip", directory="south", study="tiny").moved_through == 5
+    certified("south", 9)
+    assert lf.move_rounds("2.zip", directory="south", study="tiny").moved_through == 7
     assert "VERIFIED: " in done("audit verify 2.zip --earlier 1.zip")
     assert not gone & stored("south", "1.zip")
     assert gone <= stored("east", "1.zip")
@@ -56,7 +56,7 @@ def test_moved_rounds_stay_away_through_a_restore_and_are_in_the_final_bundle(no
     nodes.pop("south").end()
     done("restore south.backup --dir restored")
     nodes.start("restored", "up")
-    nodes["restored"].expect(lambda line: (line["event"], line.get("round")) == ("certified", 7), SECONDS)
+    nodes["restored"].expect(lambda line: (line["event"], line.get("round")) == ("certified", 9), SECONDS)
     assert not gone & stored("restored", "1.zip")
 
     Path("1.zip").rename("cold.zip")

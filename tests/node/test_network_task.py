@@ -221,9 +221,11 @@ def test_old_models_are_deleted_and_a_latecomer_gets_all_that_an_audit_needs(new
         sites.keep(index)
     blobs, archive = world.store(0).blobs, world.agents[0].node.archive
     models = [world.config.genesis_model(), *(archive.model(done.model) for done in world.view().certified)]
-    assert [[*map(blobs.has, model.shards)] for model in models] == [
+    assert [[*map(blobs.has, model.shards[:2])] for model in models] == [
         [kept] * 2 for kept in (True, False, False, True, True)
     ]
+    first_step = models[1].shards[2]
+    assert (first_step in models[-1].shards, blobs.has(first_step)) == (True, True)
 
     sites.run(5)
     sites.keep(3)
@@ -266,7 +268,7 @@ def test_a_models_shard_that_an_update_names_is_never_deleted(new_world) -> None
     world = sites.world
     sites.run(1, until=lambda: bool(world.gateway().state().round > 1))
     world.agents[3].node.follow()
-    named, other = world.agents[3].base_model().shards
+    named, other = world.agents[3].base_model().shards[:2]
     task = world.agents[3].task
     honest = task.update
     task.update = lambda start: replace(update := honest(start), shards=(named, update.shards[1]))
