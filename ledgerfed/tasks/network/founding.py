@@ -37,6 +37,7 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import BASIS, BLOCK_SECONDS, founded
 from ledgerfed.store import BlobStore
+from ledgerfed.tasks.network.own_config import config_of, try_config
 from ledgerfed.tasks.network.own_learners import loading
 from ledgerfed.tasks.network.settings import NetworkDecisions
 
@@ -76,24 +77,26 @@ def client_genesis(
     public = None if client.public is None else read_public(Path(client.public))
     with loading(client, tell), worker:
         worker.start()
+        try_config(client, worker)
+        config = config_of(client, worker)
         if worker.is_app:
             if public is not None:
                 raise FitError(NO_DISTILLATION)
             return _app_genesis(worker, client, timed=timed)
         if public is not None:
-            basis, shards = found_distillation(worker, public, config=client.config)
+            basis, shards = found_distillation(worker, public, config=config)
             return Genesis(basis, tuple(shards))
-        basis, shards = found(worker, builtin=builtin, config=client.config)
+        basis, shards = found(worker, builtin=builtin, config=config)
         if not timed:
             return Genesis(basis, tuple(shards))
         vector = _first_vector(basis, shards)
         began = time.monotonic()
-        ClientLearner(worker, basis, client.config).evaluate(vector, 1)
+        ClientLearner(worker, basis, config).evaluate(vector, 1)
         return Genesis(basis, tuple(shards), time.monotonic() - began, notes=worker.notes)
 
 
 def _app_genesis(worker: WorkerClient, client: OwnClient, *, timed: bool) -> Genesis:
-    member = AppMember(config=client.config)
+    member = AppMember(config=config_of(client, worker))
     app = HostedApp(worker, worker, [member], FEWEST_MEMBERS)
     survey = app.survey(founds=True)
     basis, shards = first_model(survey)

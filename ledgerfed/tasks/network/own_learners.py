@@ -22,6 +22,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import CLIENT_LOG
 from ledgerfed.tasks.network.files import OWN_MODEL, PERSONAL
 from ledgerfed.tasks.network.own_app import OwnApp
+from ledgerfed.tasks.network.own_config import config_of, try_config
 from ledgerfed.tasks.network.second_worker import FirstWorker, Scorer
 
 
@@ -84,26 +85,28 @@ def client_learners(
         first.personal = PersonalFile(site.home / PERSONAL)
         with loading(client, site.tell):
             first.start()
+            try_config(client, first)
+        config = config_of(client, first)
         for line in first.notes:
             site.tell.once("note", line)
         if first.is_app:
             second = stack.enter_context(worker())
             with loading(client, site.tell):
-                app = OwnApp.checked(first, second, site.home, client.config, basis)
+                app = OwnApp.checked(first, second, site.home, config, basis)
             yield Learners(trainer=app.learner, scorer=app.learner, workers=(first, second), app=app)
             return
         own: ClientLearner | DistillingLearner
         if client.public is not None:  # it scores by its own trained model, without a call of the client
             public, state = read_public(Path(client.public)), site.home / OWN_MODEL
-            own = DistillingLearner(first, basis, public, client.config, state=state)
+            own = DistillingLearner(first, basis, public, config, state=state)
             learners = Learners(trainer=own, scorer=own, workers=(first,))
         else:
-            own, second = ClientLearner(first, basis, client.config), stack.enter_context(worker())
+            own, second = ClientLearner(first, basis, config), stack.enter_context(worker())
             second.personal = PersonalFile(site.home / PERSONAL, is_read_only=True)
             trainer = FirstWorker(own)
             scorer = Scorer(
                 trainer,
-                second=ClientLearner(second, basis, client.config),
+                second=ClientLearner(second, basis, config_of(client, second)),
                 worker=second,
                 note=lambda line: site.tell("note", line),
             )
