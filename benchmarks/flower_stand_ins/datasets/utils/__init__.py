@@ -1,0 +1,1 @@
+"""The part of `datasets.utils` that Flower's examples import."""
