@@ -214,8 +214,7 @@ class CheckedClient:
                     "frozen_parameters() -> arrays by name"
                 )
             return []
-        sent = [array for array in self.get_parameters(config) if array.size and array.min() != array.max()]
-        return [weight for weight in frozen_weights(module).values() if not _is_among(weight, sent)]
+        return [*frozen_beside(module, self.get_parameters(config)).values()]
 
     def _pin_frozen(self) -> bool | None:
         given = getattr(self._client, "pin_frozen", None)
@@ -276,6 +275,12 @@ class CheckedClient:
         """Return the `state_dict` of the client's one PyTorch module; empty if it has none or several."""
         module = self._module()
         return {} if module is None else dict(module.state_dict())
+
+
+def frozen_beside(module: Any, shared: Sequence[Array]) -> dict[str, Any]:
+    """Return a module's frozen weights that are not among the `shared` arrays; constants always count."""
+    telling = [array for array in shared if array.size and array.min() != array.max()]
+    return {name: weight for name, weight in frozen_weights(module).items() if not _is_among(weight, telling)}
 
 
 def _numeric(method: str, given: object) -> list[Array]:
