@@ -48,6 +48,13 @@ class Client(Protocol):
         """Return the loss of `parameters` on held-out data, the number of examples, and metrics."""
 
 
+class Checked(Protocol):
+    """A learner that can compare its member's model with the federation's."""
+
+    def check(self) -> None:
+        """Raise FitError if they differ."""
+
+
 class ClientLearner:
     """The `Learner` of a client; calls wait for one another, and each may take `timeout` seconds.
 
@@ -111,7 +118,7 @@ class ClientLearner:
         return Trained(trained, examples, metrics)
 
 
-def check_pinned(basis: NetworkBasis, learners: Mapping[str, ClientLearner]) -> None:
+def check_pinned(basis: NetworkBasis, learners: Mapping[str, Checked]) -> None:
     """Raise FitError with a member's name unless all members have the frozen weights that are pinned."""
     for name, learner in learners.items() if basis.pinned is not None else ():
         try:

@@ -32,6 +32,8 @@ class AppOptions:
     node_config: dict[str, Any]
     loss_metric: str | None
     calls_evaluate_fn: bool
+    pin_frozen: bool | None = None
+    weight_resolution: float | None = None
 
 
 def read_folder(path: Path) -> AppFolder:
@@ -75,6 +77,9 @@ def sorted_options(options: Mapping[str, Any], folder: AppFolder | None) -> AppO
         raise FitError(f"loss_metric is the name of a metric, got {loss_metric!r:.80}")
     if not isinstance(calls_evaluate_fn, bool):
         raise FitError(f"evaluate_fn is true or false, got {calls_evaluate_fn!r:.80}")
+    pin_frozen, resolution = loose.pop("pin_frozen", None), loose.pop("weight_resolution", None)
+    if not isinstance(pin_frozen, bool | None):
+        raise FitError(f"pin_frozen is true or false, got {pin_frozen!r:.80}")
     if folder is None:
         usual = loose
     elif unknown := sorted(overrides.keys() - usual.keys()):
@@ -82,7 +87,14 @@ def sorted_options(options: Mapping[str, Any], folder: AppFolder | None) -> AppO
             f"the run config of {folder.path} has no {unknown[0]!r}; use one of its keys: "
             f"{', '.join(usual) or 'it has none'}"
         )
-    return AppOptions(usual | overrides, loose | node_config, loss_metric, calls_evaluate_fn)
+    return AppOptions(
+        run_config=usual | overrides,
+        node_config=loose | node_config,
+        loss_metric=loss_metric,
+        calls_evaluate_fn=calls_evaluate_fn,
+        pin_frozen=pin_frozen,
+        weight_resolution=resolution,
+    )
 
 
 def flattened(table: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from ledgerfed.errors import FitError
-from ledgerfed.neural.client_calls import Array, Config, Metrics
+from ledgerfed.neural.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.neural.flower.refusal import RefusedAppError
 from ledgerfed.neural.flower.state import AppState
 from ledgerfed.neural.learner import Evaluated
@@ -48,7 +48,7 @@ class Survey:
     `model` is its first one by name; it is empty for a lone ClientApp with handlers. `plan` has the keys that
     its `strategy` maps to, and `notes` what has no counterpart; a lone ClientApp has neither. The
     strategy lets at least `fewest` nodes train, whatever its fraction is. `node_config` is what the member's
-    options give.
+    options give. Only a founder has the `traits`.
     """
 
     model: dict[str, Array]
@@ -59,6 +59,7 @@ class Survey:
     evaluates: bool
     fewest: int
     node_config: Config
+    traits: Traits | None = None
 
 
 class HostedApp:
@@ -96,7 +97,13 @@ class HostedApp:
             evaluates=head["evaluates"],
             fewest=head.get("fewest", 0),
             node_config=head["node_config"],
+            traits=self.traits(self.members[0], arrays) if founds and arrays else None,
         )
+
+    def traits(self, member: AppMember, model: Sequence[Array], *, is_pinned: bool = False) -> Traits:
+        """Return `frozen_rest.app_traits` of a member's app, which is tried on this model."""
+        config = called(member.config, 1) if callable(member.config) else dict(member.config)
+        return Traits(**self._ask("traits", model, member, config=config, is_pinned=is_pinned)[0])
 
     def train(self, member: AppMember, step: int, model: list[Array]) -> tuple[list[Array], int, Metrics]:
         """Return a member's trained arrays, examples and metrics; `model` is concluded if it is new."""

@@ -5,8 +5,10 @@ from __future__ import annotations
 import math
 from typing import Final
 
+import numpy as np
+
 from ledgerfed.errors import FitError
-from ledgerfed.neural.client_calls import Array, Config, Metrics
+from ledgerfed.neural.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.neural.clients import ClientLearner, basis_of, to_arrays
 from ledgerfed.neural.flower.hosting import AppMember, HostedApp, Survey
 from ledgerfed.neural.learner import Evaluated, Trained, Vector
@@ -27,7 +29,7 @@ def first_model(survey: Survey) -> tuple[NetworkBasis, list[bytes]]:
             "the app has no first weights, which come from a ServerApp; found the federation with the app's "
             "folder as the client, and give its strategy the model's arrays"
         )
-    return basis_of(survey.model)
+    return basis_of(survey.model, traits=survey.traits)
 
 
 class AppLearner:
@@ -37,7 +39,7 @@ class AppLearner:
         self._app, self._member, self._tensors = app, member, basis.tensors
         app.names = app.names or [tensor.name for tensor in basis.tensors]
         self._has_loss = survey.evaluates
-        self._trainer = ClientLearner(_AsClient(app, member, survey), basis)
+        self._trainer = ClientLearner(_AsClient(app, member, survey, basis), basis)
 
     def check(self) -> None:
         """Compare the app's first model with the federation's; FitError: they differ."""
@@ -63,13 +65,18 @@ class AppLearner:
 class _AsClient:
     """A member's app as the client that `ClientLearner` checks and trains."""
 
-    def __init__(self, app: HostedApp, member: AppMember, survey: Survey) -> None:
+    def __init__(self, app: HostedApp, member: AppMember, survey: Survey, basis: NetworkBasis) -> None:
         self._app, self._member, self._first = app, member, survey.model
+        self._tensors = basis.tensors
         self.parameter_names = [*survey.model] or None
 
     def get_parameters(self, config: Config) -> list[Array]:
         del config
         return [*self._first.values()]
+
+    def worker_traits(self, config: Config, *, is_pinned: bool) -> Traits:
+        model = self.get_parameters(config) or [np.zeros(one.shape, one.dtype) for one in self._tensors]
+        return self._app.traits(self._member, model, is_pinned=is_pinned)
 
     def fit(self, parameters: list[Array], config: Config) -> tuple[list[Array], int, Metrics]:
         return self._app.train(self._member, config["server_round"], parameters)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import importlib
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import asdict
 from typing import Any
 
 from flwr import app as flower
@@ -20,6 +21,7 @@ from ledgerfed.neural.flower import client_app
 from ledgerfed.neural.flower.aggregation import overrides_aggregation, try_aggregation
 from ledgerfed.neural.flower.dialects import EVALUATE, TRAIN, LegacyApi, Reply, legacy_records
 from ledgerfed.neural.flower.folder import AppOptions
+from ledgerfed.neural.flower.frozen_rest import app_traits
 from ledgerfed.neural.flower.grid import RUN_ID
 from ledgerfed.neural.flower.records import Content, array_record, content_of, packed, records_of, unpacked
 from ledgerfed.neural.flower.refusal import RefusedAppError
@@ -43,6 +45,7 @@ class LoadedApp:
         """Return the reply to a request; `refused` in it says why no later one can succeed."""
         answers = {
             "survey": self._survey,
+            "traits": self._traits,
             "instruction": self._instruction,
             "certified": self._certified,
             "evaluated": self._evaluated,
@@ -99,6 +102,17 @@ class LoadedApp:
         arrays = model.to_numpy_ndarrays()
         names = self._legacy_names(request, arrays) if client_app.is_legacy(self._client) else None
         return found | {"names": names or list(model)}, arrays
+
+    def _traits(self, request: Request, arrays: list[Array]) -> Message:
+        trial = request | {"step": 1, "state": [], "keeps": False}
+
+        def train() -> None:
+            instruction, _ = self._instruction(trial, [])
+            self._run = None  # the rounds need a ServerApp that has not begun
+            self._train(trial | instruction, arrays)
+
+        handlers = (lambda: self._evaluate(trial, arrays), train)
+        return asdict(app_traits(handlers, arrays, self._options, is_pinned=request["is_pinned"])), []
 
     def _instruction(self, request: Request, _: list[Array]) -> Message:
         if self._load_server is None:

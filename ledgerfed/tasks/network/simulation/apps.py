@@ -15,6 +15,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.neural.clients import check_pinned
 from ledgerfed.neural.flower.hosting import AppMember, HostedApp
 from ledgerfed.neural.flower.learner import AppLearner, first_model
 from ledgerfed.neural.round_config import MemberConfig, with_keys
@@ -108,10 +109,12 @@ def app_members(
             app.finish()
             return tuple(app.notes)
 
+        learners = {str(one.index): AppLearner(app, one, survey, basis) for one in members}
+        check_pinned(basis, learners)
         yield SimulatedMembers(
             basis=basis,
             genesis=genesis,
-            learners={str(one.index): AppLearner(app, one, survey, basis) for one in members},
+            learners={**learners},
             plan=replace(plan, rounds=None),
             rounds=app.rounds,
             notes=(*worker.notes, *notes),
