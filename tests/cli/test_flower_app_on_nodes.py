@@ -41,6 +41,7 @@ def test_an_app_keeps_its_state_and_its_schedule_over_a_restart_and_a_late_join(
     nodes.join("late", client(4))
     nodes.hear("late", "asked")
     done("approve late --yes")
+    nodes.hear("late", "finished")
     done(f"config propose --rounds {ROUNDS}")
     for name in nodes:
         nodes.hear(name, "finished", f"{ROUNDS}")
