@@ -170,8 +170,9 @@ def test_a_flower_app_and_the_adapter_run_under_flowers_interpreter(tmp_path, mo
     assert trained.vector[3:7].tolist() == [0, 6, 6, 0]
     with WorkerClient("app.py:adapted", **place) as client:
         assert ClientLearner(client, found(client)[0]).train(np.zeros(3, np.float32), 1).examples == 4
-    with WorkerClient("app.py:app", **place) as client, pytest.raises(FitError, match="name its client_fn"):
+    with WorkerClient("app.py:app", **place) as client:
         client.start()
+        assert client.is_app
 
 
 @needs_torch
