@@ -53,6 +53,7 @@ def test_an_app_gets_its_configs_its_state_and_the_certified_models(tmp_path):
     history = fed.history().query("stage == 'evaluate' and member == '2'")
     # Scoring evaluates four more times a round, and changes no state.
     assert history["evaluations"].tolist() == history["trainings"].tolist() == [1, 2, 3, 4]
+    assert history["val_losses.1"].tolist() == [2] * 4
     assert history["server_error"].is_monotonic_decreasing
     assert fed.evaluate()["loss"].max() < 1  # from about 19
     assert fed.basis.tensors[0].name == "w"

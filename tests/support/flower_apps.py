@@ -80,6 +80,7 @@ def evaluate(msg, context):
     metrics = {
         "num-examples": 60,
         "eval_loss": loss(msg.content["arrays"]["w"].numpy(), context),
+        "val_losses": [1.0, 2.0],
         "evaluations": counted(context, "evaluations"),
         "trainings": context.state["trainings"]["calls"] if "trainings" in context.state else 0,
     }

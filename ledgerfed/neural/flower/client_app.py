@@ -97,7 +97,7 @@ def metrics_of(reply: Any) -> Metrics:
 
 def loss_name(metrics: Mapping[str, float], chosen: str | None) -> str | None:
     """Return which metric is the loss; None if none is. FitError: that is not clear."""
-    names = [name for name in metrics if "loss" in name.lower()]
+    names = [name for name in metrics if "loss" in name.lower() and not name.rpartition(".")[2].isdigit()]
     if chosen is not None:
         names = [chosen] if chosen in metrics else []
     elif "loss" in names:

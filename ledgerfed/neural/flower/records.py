@@ -91,8 +91,14 @@ def is_same_model(one: Any, other: Any) -> bool:
 
 
 def numbers_in(record: Mapping[str, Any]) -> dict[str, float]:
-    """Return the entries that are single numbers."""
-    return {key: float(value) for key, value in record.items() if isinstance(value, int | float | np.number)}
+    """Return the entries that are numbers; those of a list are named `key.0`, `key.1` and so on."""
+    found: dict[str, float] = {}
+    for key, value in record.items():
+        named = (
+            {f"{key}.{at}": one for at, one in enumerate(value)} if isinstance(value, list) else {key: value}
+        )
+        found |= {name: float(one) for name, one in named.items() if isinstance(one, int | float | np.number)}
+    return found
 
 
 def _as_json(value: Any) -> Any:
