@@ -13,6 +13,7 @@ from ledgerfed_api import result_schemas, risk_schemas, schemas, study_schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
+from ledgerfed_api.routes import history
 
 API = Path(__file__).parents[2] / "api" / "ledgerfed_api"
 
@@ -64,10 +65,11 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
                 | vars(forecast_schemas)
                 | vars(result_schemas)
                 | vars(study_schemas)
+                | vars(history)
             )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 42
+    assert checked == 43
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:
