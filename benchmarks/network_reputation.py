@@ -193,7 +193,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("images", help="a CSV file of 5,000 images: 784 pixels and the class in each row")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=[*PARTS])
-    parser.add_argument("--seeds", nargs="+", type=int, default=[11, 12, 13], help="0 to 3 chose the rules")
+    parser.add_argument(
+        "--seeds", nargs="+", type=int, default=[21, 22, 23], help="those below 12 chose the rules"
+    )
     given = parser.parse_args()
     for part in given.parts:
         for at, row in enumerate(PARTS[part]([Case(given.images, seed) for seed in given.seeds])):

@@ -7,8 +7,8 @@ Rules:
 - V7 and V8 judge the updates (`consensus.vector.judging`), and those of members with unlike data are excused
   (`consensus.vector.unlike`);
 - the admitted updates must hold more than half of the influence. `consensus.vector.weights` weighs them;
-- an agreed size is unlocked, unless the update's score is below 0;
-- a new update has full quality: a member that is unlike the others may get less weight, but no bad name.
+- a new update with a credible claim (`consensus.vector.sizes`) has full quality: a member that is unlike the
+  others may get less weight, but no bad name.
 
 Without `step_memory` every update is new, none is excused or spared, and no size is agreed.
 """
@@ -22,12 +22,13 @@ from math import isqrt
 
 from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, measured
 from ledgerfed.consensus.scores import ScorerWeights
-from ledgerfed.consensus.vector import unlike
 from ledgerfed.consensus.vector.course import Bearing, Course
+from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.judging import judged
 from ledgerfed.consensus.vector.next_model import next_shards
 from ledgerfed.consensus.vector.running import Statistics
-from ledgerfed.consensus.vector.sizes import agreed_size, room, within_size
+from ledgerfed.consensus.vector.sizes import agreed_size, overclaims, unlocked, within_size
+from ledgerfed.consensus.vector.unlike import unlike
 from ledgerfed.consensus.vector.weights import (
     Leeway,
     Usual,
@@ -53,7 +54,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     if not given.enough_updates.is_met(c.index for c in passed):  # else so many have influence
         needed = given.enough_updates.needed
         raise _aborted(f"{len(passed)} updates passed the gates, {needed} are needed", verdicts)
-    statistics = Statistics.of(given, passed)
+    statistics, claims = Statistics.of(given, passed), {c.index: vector_of(c).n_samples for c in passed}
     passed = [statistics.left_out(within_size(given, c)) for c in passed]
     earned = influences(given, passed)
     course = Course.of(given, passed)
@@ -63,23 +64,24 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     if given.is_pair(passed):
         usual = for_a_pair(given, usual)
     found = judged(given, passed, usual, bearings, scorer_weights)
-    excused = unlike.excused(found, bearings, influence)
-    found |= {index: replace(found[index], reason=Reason.ADMITTED) for index in excused}
+    apart = unlike(given, found, bearings, influence)
+    found |= {index: replace(found[index], reason=Reason.ADMITTED) for index in apart.excused}
     admitted = [c for c in passed if found[c.index].admitted]
     if 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values()):
         why = "the admitted updates hold no more than half of the influence"
         raise _aborted(why, [found.get(v.index, v) for v in verdicts])
-    unlocked = (c for c in passed if agreed_size(given, c.index) and (found[c.index].score or 0) >= 0)
+    voters, scores = [c for c in admitted if influence[c.index]], {i: v.score for i, v in found.items()}
     leeway = Leeway(
-        rooms={c.index: room(given, c, usual.samples) for c in unlocked},
-        spared=unlike.spared(found, bearings, influence),
+        examples=unlocked(given, voters, scores, usual.samples),
+        spared=apart.spared,
         statistics=statistics,
     )
     weights, rule = weighed(given, admitted, usual, leeway)
+    credible = {i: not overclaims(given, claim, i, usual.samples) for i, claim in claims.items()}
     for c in passed:
-        more = _measures(given, c, usual, leeway)
+        more = _measures(given, c, usual, leeway, is_credible=credible[c.index])
         if course is not None:
-            more |= bearings[c.index].measures | {"unlike": int(c.index in excused)}
+            more |= bearings[c.index].measures | {"unlike": int(c.index in apart.excused)}
         verdicts[c.index] = _with(replace(found[c.index], weight=weights.get(c.index, 0)), more)
     require_weight(tuple(verdicts))
     shards = next_shards(given, admitted, weights, rule)
@@ -88,17 +90,20 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         steps, along = course.advanced(model, dict(zip(model.shards, shards, strict=True)).__getitem__)
         shards, model = (*shards, *steps), _model(given, weights, (*model.shards, *map(keccak, steps)))
         verdicts = [_with(v, {"along": along[v.index]}) if v.index in along else v for v in verdicts]
-    qualities = {c.index: ONE * bearings[c.index].is_new for c in admitted}
+    qualities = {c.index: ONE * (bearings[c.index].is_new and credible[c.index]) for c in admitted}
     return Decision(tuple(verdicts), qualities, model, aggregation=rule, shards=shards)
 
 
-def _measures(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway) -> dict[str, int]:
+def _measures(
+    given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway, *, is_credible: bool
+) -> dict[str, int]:
     """Return what went into an update's weight, as its verdict names it."""
     found = {"clipping": clipping(given, candidate, usual, leeway)}
     if not given.config.gates.step_memory:
         return found
     return found | {
         "counted": counted_examples(given, candidate, usual, leeway) // ONE,
+        "credible": int(is_credible),
         "norm": isqrt(candidate.square),
         "size": agreed_size(given, candidate.index),
         "spared": int(candidate.index == leeway.spared),

@@ -4,17 +4,27 @@ Rules:
 - a member with an agreed size has at most so many examples, whatever it claims;
 - more examples mean more steps, and a longer update. So the limits on its norm grow with the square root of
   its examples over the usual number: its **room**. A claim alone gives no room;
-- without `step_memory` no size is agreed.
+- they all count for its weight if its update's score is not below 0. Otherwise they count up to `sample_cap`
+  times the usual number, or times the mean of what the others count with. So a giant that harms the others
+  does not outweigh them, and a large member with unlike data keeps its share;
+- a claim beyond BEYOND_AGREED times the agreed size, or without one BEYOND_USUAL times the usual number, is
+  not credible, and its update earns nothing;
+- without `step_memory` no size is agreed, and every claim is credible.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
+from typing import Final
 
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.protocol.score import ONE
+
+BEYOND_AGREED: Final = 16
+BEYOND_USUAL: Final = 10_000
 
 
 def agreed_size(given: RoundInput, index: int) -> int:
@@ -34,7 +44,35 @@ def within_size(given: RoundInput, candidate: Candidate) -> Candidate:
 
 
 def room(given: RoundInput, candidate: Candidate, usual_examples: int) -> int:
-    """Return the Q16 factor on the limits of an update's norm."""
+    """Return the Q16 factor on the limits of an update's norm in the gates."""
     if not agreed_size(given, candidate.index):
         return ONE
-    return max(ONE, isqrt(vector_of(candidate).n_samples * ONE * ONE // usual_examples))
+    return room_for(vector_of(candidate).n_samples, usual_examples)
+
+
+def room_for(examples: int, usual_examples: int) -> int:
+    """Return the Q16 room of so many examples."""
+    return max(ONE, isqrt(examples * ONE * ONE // usual_examples))
+
+
+def unlocked(
+    given: RoundInput, voters: Sequence[Candidate], scores: Mapping[int, int | None], usual_examples: int
+) -> Mapping[int, int]:
+    """Return the examples that count, by index, for those of the `voters` that have an agreed size."""
+    cap = given.config.gates.sample_cap
+    claims = {c.index: vector_of(c).n_samples for c in voters}
+    sized = [index for index in claims if agreed_size(given, index)]
+    whole = {index: claims[index] for index in sized if (scores[index] or 0) >= 0}
+    counted = {index: min(claim, cap * usual_examples >> 16) for index, claim in claims.items()} | whole
+    total, others = sum(counted.values()), max(1, len(counted) - 1)
+    return {
+        index: max(counted[index], min(claims[index], cap * (total - counted[index]) // others >> 16))
+        for index in sized
+    }
+
+
+def overclaims(given: RoundInput, claim: int, index: int, usual_examples: int) -> bool:
+    """Return whether a member claims so many examples that its update earns nothing."""
+    size = agreed_size(given, index)
+    credible = BEYOND_AGREED * size if size else BEYOND_USUAL * usual_examples
+    return bool(given.config.gates.step_memory) and claim > credible

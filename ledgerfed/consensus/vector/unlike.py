@@ -2,13 +2,14 @@
 
 The sole holder of a class points against all others and raises their losses, so the gates V7 and V8 would
 reject it, and clipping would keep the model from learning its class. Rules:
-- an update **descends** if it is new, its response is negative, and its cosine is above HOSTILE
-  (`consensus.vector.course`). Only such an update is excused, and none whose loss is not finite;
-- it is excused if its cosine is at least SERVED: the model has moved its way as much as against it;
-- of the other rejected updates that are new, one is excused if it is alone. Those without influence count
-  only if none has any;
-- an update is **spared** the clipping (`consensus.vector.weights`) if it descends, no update with influence
-  is rejected, and its score is below 0 and at least twice as low as that of any other with influence.
+- an update **descends** if it is new, its response is negative, its cosine is above HOSTILE
+  (`consensus.vector.course`), and validators found its loss finite. Only such an update is excused;
+- it is excused from V7 if its score is above 0: it helps the others more than the usual update;
+- it is excused from V8 if its cosine is at least SERVED: the model has moved its way as much as against it;
+- it **stands apart** if its score is below 0 and at least twice as low as that of any other update with
+  influence, and all these are admitted. It is then excused from both, and spared the clipping
+  (`consensus.vector.weights`). Of several, the one with the lowest score stands apart;
+- under `top_k` none stands apart: error feedback makes any member's response negative.
 
 One member that trains on wrong labels looks the same, and often passes too.
 """
@@ -16,39 +17,57 @@ One member that trains on wrong labels looks the same, and often passes too.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.vector.course import Bearing
-from ledgerfed.protocol.manifest import Verdict
+from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.score import ONE
 
 HOSTILE: Final = -ONE // 3
 SERVED: Final = -ONE // 16
 
 
-def excused(
-    verdicts: Mapping[int, Verdict], bearings: Mapping[int, Bearing], influence: Mapping[int, int]
-) -> frozenset[int]:
-    """Return those of the updates that V7 or V8 rejects which are admitted all the same."""
-    rejected = {i for i, verdict in verdicts.items() if not verdict.admitted and bearings[i].is_new}
-    descending = {i for i in rejected if _descends(bearings[i]) and verdicts[i].score != -ONE}
-    served = {i for i in descending if bearings[i].cosine >= SERVED}
-    suspects = {i for i in rejected - served if influence[i]} or rejected - served
-    return frozenset(served | (suspects & descending if len(suspects) == 1 else set()))
+@dataclass(frozen=True, slots=True)
+class Unlike:
+    """The updates that V7 or V8 rejects and that are `excused`, and the one that is `spared` the clipping."""
+
+    excused: frozenset[int]
+    spared: int | None = None
 
 
-def spared(
-    verdicts: Mapping[int, Verdict], bearings: Mapping[int, Bearing], influence: Mapping[int, int]
-) -> int | None:
-    """Return the update that stands apart from all others and is spared the clipping, if there is one."""
-    heard = [verdict for index, verdict in verdicts.items() if influence[index]]
-    scored = sorted((verdict.score, verdict.index) for verdict in heard if verdict.score is not None)
-    if not scored[1:] or not all(verdict.admitted for verdict in heard):
-        return None
-    (lowest, index), (second, _) = scored[:2]
-    stands_apart = lowest < 0 and lowest <= 2 * second
-    return index if stands_apart and _descends(bearings[index]) else None
+def unlike(
+    given: RoundInput,
+    verdicts: Mapping[int, Verdict],
+    bearings: Mapping[int, Bearing],
+    influence: Mapping[int, int],
+) -> Unlike:
+    """Return which of the judged updates are taken for those of members with unlike data."""
+    descending = [verdict for verdict in verdicts.values() if _descends(verdict, bearings[verdict.index])]
+    excused = frozenset(v.index for v in descending if _is_harmless(v, bearings[v.index]))
+    if given.config.training is None or given.config.training.top_k < ONE:
+        return Unlike(excused)
+    heard = [verdict for verdict in verdicts.values() if influence[verdict.index]]
+    for lowest in sorted(descending, key=lambda verdict: (_score(verdict), verdict.index)):
+        others = [verdict for verdict in heard if verdict.index != lowest.index]
+        all_pass = all(verdict.admitted or verdict.index in excused for verdict in others)
+        if all_pass and _score(lowest) < 0 and all(_score(lowest) <= 2 * _score(v) for v in others):
+            rejected = frozenset() if lowest.admitted else {lowest.index}
+            return Unlike(excused | rejected, lowest.index if influence[lowest.index] else None)
+    return Unlike(excused)
 
 
-def _descends(bearing: Bearing) -> bool:
-    return bearing.is_new and bearing.response < 0 and bearing.cosine > HOSTILE
+def _descends(verdict: Verdict, bearing: Bearing) -> bool:
+    return bearing.is_new and bearing.response < 0 and bearing.cosine > HOSTILE and verdict.score != -ONE
+
+
+def _is_harmless(verdict: Verdict, bearing: Bearing) -> bool:
+    """Return whether a rejection of an update that descends rests on too little."""
+    if verdict.reason is Reason.REVERSED:
+        return _score(verdict) > 0
+    return verdict.reason is Reason.LOW_SCORE and bearing.cosine >= SERVED
+
+
+def _score(verdict: Verdict) -> int:
+    return verdict.score or 0

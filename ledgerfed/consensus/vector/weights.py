@@ -2,15 +2,15 @@
 
 Rules:
 - an update longer than `trace_cap` times the usual norm is clipped to that length, before the rule sees it.
-  An **unlocked** size multiplies that length by its room (`consensus.vector.sizes`), and the rule sees the
-  update divided by it;
+  The examples that an agreed size unlocks multiply that length by their room (`consensus.vector.sizes`),
+  and the rule sees the update divided by it;
 - of n updates with influence, the rule tolerates f = (n - 1) // 3, and one of three. Only the mean, and any
   rule with fewer than three updates, has f = 0. The manifest states f;
 - a pair (`RoundInput.is_pair`) gets the mean, since a robust rule would choose one of the two;
 - a rule that weighs whole updates gives each a part. Its share is that part times its author's influence,
   its examples up to `sample_cap` times the usual number, and `stale_discount` for each model by which its
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
-- the examples of an unlocked size count in full. Among three or more, that raises no share beyond a third;
+- unlocked examples count in full. Among three or more, that raises no share beyond a third;
 - under the mean and centered clipping, the spared update (`consensus.vector.unlike`) has at least the weight
   that its share gives without rule and clipping, as long as it moves the model by at most LONGEST_PULL of the
   usual norm. A third of the members can do as much together;
@@ -32,6 +32,7 @@ from ledgerfed.aggregation.vectors import gram, rule_weights
 from ledgerfed.consensus.round_input import Candidate, RoundInput, order_key
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.running import Statistics
+from ledgerfed.consensus.vector.sizes import room_for
 from ledgerfed.consensus.weights import discounted
 from ledgerfed.protocol.network_basis import read_network_basis
 from ledgerfed.protocol.quorum import PAIR, faults_among
@@ -53,15 +54,15 @@ class Usual:
 
 @dataclass(frozen=True, slots=True)
 class Leeway:
-    """The Q16 `rooms` of the unlocked sizes by index, the `spared` update, and the running `statistics`."""
+    """The `examples` that agreed sizes unlock by index, the `spared` update, and the running `statistics`."""
 
-    rooms: Mapping[int, int] = field(default_factory=dict)
+    examples: Mapping[int, int] = field(default_factory=dict)
     spared: int | None = None
     statistics: Statistics = field(default_factory=Statistics)
 
-    def room(self, index: int) -> int:
+    def room(self, index: int, usual: Usual) -> int:
         """Return the Q16 factor on the longest norm of an update."""
-        return self.rooms.get(index, ONE)
+        return room_for(self.examples.get(index, 0), usual.samples)
 
 
 NO_LEEWAY: Final = Leeway()
@@ -85,16 +86,16 @@ def for_a_pair(given: RoundInput, usual: Usual) -> Usual:
 
 def clipping(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway = NO_LEEWAY) -> int:
     """Return the Q16 factor that cuts an update to the longest norm that counts."""
-    room = leeway.room(candidate.index)
+    room = leeway.room(candidate.index, usual)
     of_weights = ratio_cap(isqrt(candidate.square), given.config.gates.trace_cap * room >> 16, usual.norm)
     return min(of_weights, leeway.statistics.clipping(candidate.index, usual.influence, room))
 
 
 def counted_examples(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway) -> int:
     """Return the Q16 number of an update's examples that count for its share."""
-    examples = vector_of(candidate).n_samples * ONE
-    is_unlocked = candidate.index in leeway.rooms
-    return examples if is_unlocked else min(examples, given.config.gates.sample_cap * usual.samples)
+    if candidate.index in leeway.examples:
+        return leeway.examples[candidate.index] * ONE
+    return min(vector_of(candidate).n_samples * ONE, given.config.gates.sample_cap * usual.samples)
 
 
 def weighed(
@@ -115,7 +116,8 @@ def weighed(
         hostile = _tolerated(rule, sum(weight > 0 for weight in found))
     else:
         hostile = _tolerated(rule, len(voters))
-        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, clips, hostile, leeway)
+        seen = [clip * ONE // leeway.room(c.index, usual) for c, clip in zip(voters, clips, strict=True)]
+        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, seen, hostile, leeway)
         shares = _shares(given, voters, parts, usual, leeway)
         found = [share * clip // max(1, sum(shares)) for share, clip in zip(shares, clips, strict=True)]
         if leeway.spared is not None and rule in _SPARING:
@@ -128,12 +130,12 @@ def _tolerated(rule: Rule, n: int) -> int:
 
 
 def _parts(
-    given: RoundInput, voters: Sequence[Candidate], clips: Sequence[int], hostile: int, leeway: Leeway
+    given: RoundInput, voters: Sequence[Candidate], seen: Sequence[int], hostile: int, leeway: Leeway
 ) -> Sequence[int]:
-    """Return the part that the rule gives to each clipped update over its room; ties go by their order."""
+    """Return the part that the rule gives to each update times its Q16 factor; ties go by their order."""
     rule = Rule(given.config.aggregation.rule)
     products = gram(read_network_basis(given.config.basis), [vector_of(c) for c in voters], given.shard)
-    factors = [(c.index, clip * ONE // leeway.room(c.index)) for c, clip in zip(voters, clips, strict=True)]
+    factors = [(c.index, factor) for c, factor in zip(voters, seen, strict=True)]
     clipped = [
         [
             (product - leeway.statistics.product(own, other)) * ours * theirs
