@@ -22,8 +22,9 @@ WITHOUT_TORCH = 'import sys\nsys.modules.update(dict.fromkeys(["torch", "flwr", 
 FETCH = """
 import pathlib, sys, urllib.request
 port = pathlib.Path("south/page.port").read_text().strip()
-for name, path in {"dashboard.html": "/studies/digits/", "history.json": "/studies/digits/v1/history?stage=evaluate"}.items():
-    pathlib.Path(name).write_bytes(urllib.request.urlopen(f"http://127.0.0.1:{port}{path}").read())
+for name, path in {"dashboard.html": "", "history.json": "v1/history?stage=evaluate"}.items():
+    url = f"http://127.0.0.1:{port}/studies/digits/{path}"
+    pathlib.Path(name).write_bytes(urllib.request.urlopen(url).read())
 """
 LOAD = """
 import sys, numpy, torch

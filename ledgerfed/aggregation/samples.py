@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
+from itertools import accumulate
 from math import isqrt
 from typing import Final
 
@@ -32,12 +33,12 @@ _BITS: Final = 23
 def sample_of(basis: NetworkBasis) -> Integers:
     """Return the positions of the sample, ascending."""
     ranges = basis.positions(lambda tensor: tensor.is_trained and not tensor.is_statistic)
-    ends = np.cumsum([len(held) for held in ranges], dtype=np.int64)
+    ends = np.array([*accumulate(map(len, ranges))], np.int64)
     total = sum(map(len, ranges))
     count = min(total, SAMPLES, basis.shard_size)
     ordinals = np.arange(count, dtype=np.int64) * total // max(1, count)
     offsets = np.array([held.stop for held in ranges], np.int64) - ends
-    positions: Integers = ordinals + offsets[np.searchsorted(ends, ordinals, side="right")]
+    positions: Integers = ordinals + offsets[ends.searchsorted(ordinals, side="right")]
     return positions
 
 
@@ -53,9 +54,17 @@ def update_at(basis: NetworkBasis, update: VectorUpdate, positions: Integers, re
     return np.concatenate([one.mantissas.reshape(-1)[at] << one.shifts[at // BLOCK] for one, at in pairs])
 
 
+def statistics_products(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShard) -> Exact:
+    """Return the products [n][n] of the updates' running statistics; the basis has some."""
+    positions = np.concatenate([np.arange(held.start, held.stop) for held in basis.statistics])
+    rows = exact(np.stack([update_at(basis, update, positions, read) for update in updates]))
+    products: Exact = rows.dot(rows.T)
+    return products
+
+
 def directions_gram(rows: Sequence[Integers]) -> Exact:
     """Return the products of samples [n][n], after each is shifted right until it has _BITS bits."""
-    short = np.stack([row >> max(0, int(np.abs(row).max(initial=0)).bit_length() - _BITS) for row in rows])
+    short = np.stack([row >> max(0, int(abs(row).max(initial=0)).bit_length() - _BITS) for row in rows])
     return exact(np.einsum("ik,jk->ij", short, short))
 
 
@@ -74,12 +83,12 @@ def without_span(products: Exact, count: int) -> Exact:
     for _ in range(count):
         pivot, rest = products[0, 0], products[1:, 1:]
         if pivot:  # else the earlier rows explain this one
-            rest, before = (pivot * rest - np.outer(products[1:, 0], products[0, 1:])) // before, pivot
+            rest, before = (pivot * rest - products[1:, :1] * products[:1, 1:]) // before, pivot
         products = rest
     return products
 
 
 def _by_shard(basis: NetworkBasis, positions: Integers) -> Iterator[Integers]:
     for span in basis.spans:
-        start, stop = np.searchsorted(positions, (span.start, span.stop))
+        start, stop = positions.searchsorted((span.start, span.stop))
         yield positions[start:stop] - span.start

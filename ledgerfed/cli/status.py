@@ -115,7 +115,7 @@ def _studies(found: Status) -> Iterator[str]:
 
 
 def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False) -> Iterator[str]:
-    from ledgerfed.measures.course_notes import finish_lines
+    from ledgerfed.membership.course_notes import finish_lines
     from ledgerfed.membership.network_sizes import sizes_in_force
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.membership.stakes import sizes_in_words

@@ -17,6 +17,8 @@ from ledgerfed.measures.network_sizes import MemberSize, giants_in_words
 from ledgerfed.protocol.manifest import Manifest, Verdict
 
 NOTHING_NEW: Final = "nothing new that other updates confirm"
+INCREDIBLE: Final = "a claim of examples that is not credible"
+LOST: Final = {NOTHING_NEW: "no weight and no reputation", INCREDIBLE: "no reputation"}
 AS_UNLIKE: Final = (
     "in spite of gate V7 or V8, as a member with unlike data; one with wrong labels can look the same"
 )
@@ -61,8 +63,16 @@ class Claim:
 
 
 def earned_nothing(verdict: Verdict) -> bool:
-    """Return whether an update was admitted, and earned no reputation as it brought nothing new."""
-    return verdict.admitted and dict(verdict.measures).get("new") == 0
+    """Return whether an update was admitted, and earned no reputation."""
+    return why_unearned(verdict) is not None
+
+
+def why_unearned(verdict: Verdict) -> str | None:
+    """Return what an admitted update had that earned no reputation, NOTHING_NEW or INCREDIBLE; else None."""
+    measures = dict(verdict.measures) if verdict.admitted else {}
+    if measures.get("new") == 0:
+        return NOTHING_NEW
+    return INCREDIBLE if measures.get("credible") == 0 else None
 
 
 def was_excused(verdict: Verdict) -> bool:
@@ -89,9 +99,10 @@ def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], reme
     `remedy` says how members agree to a size.
     """
     verdicts = [verdict for manifest in manifests for verdict in manifest.verdicts]
-    if unearned := Counter(v.index for v in verdicts if earned_nothing(v)):
-        said = some_of([f"{name(index)} ({count})" for index, count in unearned.most_common()])
-        yield f"updates with {NOTHING_NEW} earned no weight and no reputation, in so many rounds: {said}"
+    for why, lost in LOST.items():
+        if unearned := Counter(v.index for v in verdicts if why_unearned(v) == why):
+            said = some_of([f"{name(index)} ({count})" for index, count in unearned.most_common()])
+            yield f"updates with {why} earned {lost}, in so many rounds: {said}"
     if excused := Counter(v.index for v in verdicts if was_excused(v)):
         said = some_of([f"{name(index)} ({count})" for index, count in excused.most_common()])
         yield f"in so many rounds, {said} passed {AS_UNLIKE}"

@@ -56,8 +56,8 @@ def share_in_words(member: MemberSize, members: Sequence[MemberSize]) -> str:
     unagreed = GIANT * usual / (total - member.agreed + GIANT * usual)
     weight = share if len(members) < 3 else min(share, max(MOST_WEIGHT, unagreed))
     return (
-        f"about {100 * share:.0f} % of the examples, and up to {100 * weight:.0f} % of the weight with a longer "
-        f"update; {BACKDOOR}"
+        f"about {100 * share:.0f} % of the examples, and up to {100 * weight:.0f} % of the weight with a "
+        f"longer update; {BACKDOOR}"
     )
 
 

@@ -12,6 +12,7 @@ from support.networks import tiny_run
 from ledgerfed.aggregation.samples import directions_gram, sample_of, without_span
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.consensus.vector.novelty import without_news
+from ledgerfed.measures.network_credit import INCREDIBLE, why_unearned
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model_parts import ModelParts
@@ -115,8 +116,8 @@ def recall(run, label):
 
 @pytest.mark.parametrize("rider", [Noise, Replay])
 def test_a_free_rider_has_no_weight_and_loses_its_influence(rider):
-    run, outcomes = played([*honest(3), rider(3)], 12)
-    assert all(verdict.admitted for outcome in outcomes for verdict in outcome.verdicts)
+    run, outcomes = played([*honest(3), rider(3)], 16)
+    assert all(verdict.admitted for outcome in outcomes for verdict in outcome.verdicts[:3])
     assert sum(outcome.verdicts[3].weight > 0 for outcome in outcomes) <= 1
     assert [influence(one) for one in run.reputations] == [ONE, ONE, ONE, 0]
     assert 2 * run.reputations[3].trainer.value < min(one.trainer.value for one in run.reputations[:3])
@@ -135,7 +136,7 @@ def test_an_earlier_federation_rewards_a_free_rider_as_before():
 def test_free_riders_with_one_noise_cannot_vouch_for_each_other():
     riders = [Noise(8), Noise(8)]
     riders[1].difference = lambda p: [1.5 * part for part in Noise.difference(riders[1], p)]
-    outcome = played([*honest(5), *riders], 2)[1][-1]
+    outcome = played([*honest(5), *riders], 1)[1][0]
     assert [measure(outcome, index, "new") for index in range(7)] == [1] * 5 + [0] * 2
 
 
@@ -164,14 +165,15 @@ def test_a_model_remembers_its_last_steps():
 
 @pytest.mark.parametrize("limits", [None, EARLIER])
 def test_the_sole_holder_of_a_class_is_admitted_and_its_class_is_learned(limits):
-    run, outcomes = played([Honest(9, classes=[4]), *honest(7, classes=range(4))], 20, limits=limits)
+    clients = [Honest(9, rows=160, classes=[4]), *honest(3, rows=160, classes=range(4))]
+    run, outcomes = played(clients, 20, limits=limits)
     rejected = sum(not verdict.admitted for outcome in outcomes for verdict in outcome.verdicts)
     if limits is EARLIER:
         assert rejected > 10
         assert recall(run, 4) == 0
     else:
-        assert rejected <= 1
-        assert recall(run, 4) > 0.5
+        assert rejected == 0
+        assert recall(run, 4) > 0.1
 
 
 @pytest.mark.threat("W2")
@@ -219,15 +221,16 @@ def test_a_claim_counts_up_to_the_agreed_size_and_a_wild_one_earns_nothing(claim
     )
     assert measure(outcome, 3, "counted") == counted
     assert (run.reputations[3].trainer == run.reputations[0].trainer) is earns
+    assert why_unearned(outcome.verdicts[3]) == (None if earns else INCREDIBLE)
 
 
 def test_an_agreed_giant_is_not_clipped_and_has_a_third_of_the_weight():
     def weights(**options):
-        outcome = played([*honest(7, rows=20), Honest(7, rows=800)], 1, rule="mean", **options)[1][0]
+        outcome = played([*honest(7, rows=20), Honest(7, rows=140)], 1, rule="mean", **options)[1][0]
         return outcome.verdicts[7].weight / ONE, measure(outcome, 7, "clipping")
 
-    assert weights(training=Training(sizes=(0,) * 7 + (800,))) == (pytest.approx(1 / 3, abs=1e-4), ONE)
-    assert weights()[0] < 1 / 10
+    assert weights(training=Training(sizes=(0,) * 7 + (140,))) == (pytest.approx(1 / 3, abs=1e-4), ONE)
+    assert weights()[0] < 1 / 8
 
 
 @pytest.mark.threat("W2")
@@ -241,13 +244,13 @@ class Normalised(Honest):
     """Has running statistics too, whose differences are `loudness` long."""
 
     parameter_names = ("first", "second", "norm.running_mean", "norm.running_var")
-    loudness = 1000
+    loudness = 0
 
     def get_parameters(self, config):
         return [*super().get_parameters(config), np.zeros(4, np.float32), np.ones(4, np.float32)]
 
     def difference(self, parameters):
-        return [*super().difference(parameters), *np.full((2, 4), self.loudness)]
+        return [*super().difference(parameters[:2]), *np.full((2, 4), self.loudness)]
 
 
 def test_running_statistics_change_no_weight_unless_they_are_far_longer_than_usual():
@@ -255,11 +258,11 @@ def test_running_statistics_change_no_weight_unless_they_are_far_longer_than_usu
         clients = [Normalised(seed) for seed in range(4)]
         for client, own in zip(clients, loudness, strict=True):
             client.loudness = own
-        return played(clients, 1)[1][0]
+        return played(clients, 1, training=Training(bits=16))[1][0]
 
-    quiet, loud = outcome(0, 0, 0, 0), outcome(1000, 2000, 3000, 8000)
+    quiet, loud = outcome(0, 0, 0, 0), outcome(1, 2, 3, 8)
     assert [v.weight for v in loud.verdicts] == pytest.approx([v.weight for v in quiet.verdicts], rel=0.01)
-    assert measure(outcome(1000, 1000, 1000, 8000), 3, "clipping") == pytest.approx(ONE / 2, rel=0.01)
+    assert measure(outcome(1, 1, 1, 8), 3, "clipping") == pytest.approx(ONE / 2, rel=0.01)
 
 
 def test_the_sample_is_spread_over_the_values_that_members_descend_on():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.audit.conduct import conduct_of
-from ledgerfed.measures.network_credit import NOTHING_NEW, earned_nothing
+from ledgerfed.measures.network_credit import why_unearned
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord
@@ -76,8 +76,8 @@ def outcome(found: RoundRecord, *, hidden: bool = False, planned: bool = False) 
 
 def shown_verdict(verdict: Verdict) -> tuple[str, str]:
     """Return the class of a verdict and its sentence."""
-    if earned_nothing(verdict):
-        return "unearned", f"took part, and earned no reputation: its update had {NOTHING_NEW}"
+    if why := why_unearned(verdict):
+        return "unearned", f"took part, and earned no reputation: its update had {why}"
     return verdict_kind(verdict.reason), verdict_words(verdict.reason)
 
 

@@ -12,11 +12,8 @@ from dataclasses import dataclass, field, replace
 from math import isqrt
 from typing import Final
 
-import numpy as np
-
-from ledgerfed.aggregation.cholesky import exact
 from ledgerfed.aggregation.information import ratio_cap
-from ledgerfed.aggregation.samples import update_at
+from ledgerfed.aggregation.samples import statistics_products
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.protocol.network_basis import read_network_basis
@@ -37,9 +34,9 @@ class Statistics:
         basis = read_network_basis(given.config.basis)
         if not (given.config.gates.step_memory and basis.statistics):
             return cls()
-        positions = np.concatenate([np.arange(held.start, held.stop) for held in basis.statistics])
-        rows = {c.index: exact(update_at(basis, vector_of(c), positions, given.shard)) for c in passed}
-        return cls({(i, j): int(rows[i].dot(rows[j])) for i in rows for j in rows if i <= j})
+        found = statistics_products(basis, [vector_of(c) for c in passed], given.shard)
+        places = {c.index: at for at, c in enumerate(passed)}
+        return cls({(i, j): int(found[places[i], places[j]]) for i in places for j in places if i <= j})
 
     def product(self, first: int, second: int) -> int:
         """Return the product of two updates' statistics."""

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.measures.course_notes import draw_notes
+from ledgerfed.membership.course_notes import draw_notes
 from ledgerfed.membership.founder_file import NO_TABLE, Founder
 from ledgerfed.membership.secure_settings import promises
 from ledgerfed.membership.vector_plan import NetworkPlan

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.finish import Finish
-from ledgerfed.measures.course_notes import draw_notes
+from ledgerfed.membership.course_notes import draw_notes
 from ledgerfed.neural.early_stopping import has_stalled
 from ledgerfed.neural.learner import Learner
 from ledgerfed.node.context import NodeContext

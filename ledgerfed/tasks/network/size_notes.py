@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.measures.network_credit import AS_UNLIKE, NOTHING_NEW, Claim, earned_nothing, was_excused
+from ledgerfed.measures.network_credit import AS_UNLIKE, LOST, Claim, was_excused, why_unearned
 from ledgerfed.measures.network_sizes import vote_for
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
@@ -51,8 +51,8 @@ class SizeNotes:
         names = self._seat.names()
         for verdict in (one for one in manifest.verdicts if one.index in names):
             name, claim = names[verdict.index], Claim.of(verdict)
-            if earned_nothing(verdict):
-                yield "round", f"{name} earned no weight and no reputation: it sent {NOTHING_NEW}"
+            if why := why_unearned(verdict):
+                yield "round", f"{name} earned {LOST[why]}: it sent {why}"
             if was_excused(verdict) and verdict.index not in self._excused:
                 self._excused.add(verdict.index)
                 yield "note", f"{name} was admitted {AS_UNLIKE}"

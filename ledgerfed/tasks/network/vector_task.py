@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.measures.course_notes import course_in_words
+from ledgerfed.membership.course_notes import course_in_words
 from ledgerfed.membership.data_use import DataUse
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.measures.network_credit import credit_of
 from ledgerfed.measures.round_metrics import RoundMetrics, standing
+from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.network.links import DEGREE, FULL

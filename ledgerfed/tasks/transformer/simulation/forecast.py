@@ -16,8 +16,8 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.network import Shared, linear_part
 from ledgerfed.forecasting.training.update import UpdateMaker
-from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.round_metrics import RoundMetrics, standing
+from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.export import write_safetensors
 from ledgerfed.neural.forecast_model import ForecastTransformer

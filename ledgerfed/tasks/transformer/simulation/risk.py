@@ -14,9 +14,9 @@ import pandas as pd
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
-from ledgerfed.measures.course_notes import draw_notes, finish_notes
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.measures.round_metrics import standing
+from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.modalities.read import Data
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.clients import ClientLearner, found

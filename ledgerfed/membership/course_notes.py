@@ -1,4 +1,7 @@
-"""Says in words how a network's rounds go under `fraction`, `rounds` and `patience`."""
+"""Says in words how a network's rounds go under `fraction`, `rounds` and `patience`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 
