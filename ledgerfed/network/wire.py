@@ -169,6 +169,11 @@ class Wire:
                 )
         return iter(())
 
+    def reply(self, query: zenoh.Query, data: bytes, signature: bytes) -> None:
+        """Answer a request. Its session may have been replaced; `follow` finds a present one that fails."""
+        with self._surviving(None):
+            query.reply(f"{self.own}/0", data, attachment=signature)
+
     @property
     def identity(self) -> str:
         """This node's identifier in its neighbours' lists of links."""

@@ -310,7 +310,7 @@ class ZenohTransport(NodeTransport):
 
     def _reply(self, query: zenoh.Query, envelope: Envelope, answer: bytes) -> None:
         digest = _answer_digest(envelope.digest(self._federation), answer)
-        query.reply(f"{self._wire.own}/0", answer, attachment=self._signer.sign_digest(digest))
+        self._wire.reply(query, answer, self._signer.sign_digest(digest))
 
     # --- who is there ---------------------------------------------------------------------------------
 

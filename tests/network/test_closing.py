@@ -138,6 +138,18 @@ def test_a_poisoned_session_is_replaced_without_waiting_for_silence(
     assert caplog.text.count("connecting again: PoisonError") == 1
 
 
+def test_a_panic_in_an_answer_does_not_end_the_thread_that_hears_requests() -> None:
+    asked = []
+
+    class Query:
+        def reply(self, key, data, attachment):
+            asked.append((key, data, attachment))
+            raise PanicException("PoisonError")
+
+    Wire("root", 3).reply(Query(), b"answer", b"signature")
+    assert asked == [("root/node/3/0", b"answer", b"signature")]
+
+
 @pytest.mark.parametrize("host", ["127.0.0.1", "localhost"])
 def test_only_the_chosen_connection_is_ended(stack, host: str) -> None:
     server = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
