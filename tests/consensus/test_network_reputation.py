@@ -114,6 +114,7 @@ def recall(run, label):
     return (forward(parameters, generated(999, 200, [label])[0])[1].argmax(axis=1) == label).mean()
 
 
+@pytest.mark.threat("W6")
 @pytest.mark.parametrize("rider", [Noise, Replay])
 def test_a_free_rider_has_no_weight_and_loses_its_influence(rider):
     run, outcomes = played([*honest(3), rider(3)], 16)
@@ -133,6 +134,7 @@ def test_an_earlier_federation_rewards_a_free_rider_as_before():
     ]
 
 
+@pytest.mark.threat("W6")
 def test_free_riders_with_one_noise_cannot_vouch_for_each_other():
     riders = [Noise(8), Noise(8)]
     riders[1].difference = lambda p: [1.5 * part for part in Noise.difference(riders[1], p)]
