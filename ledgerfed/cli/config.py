@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Unpack
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import with_flags
+from ledgerfed.cli.flags import FIRST_OF_PLAN, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
@@ -77,7 +77,7 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
 
 
 @config_app.command("propose")
-@with_flags("following directory rpc as_json", PlanKeywords)
+@with_flags("following directory rpc as_json", FIRST_OF_PLAN, "stale_rounds stale_discount")
 def config_propose(
     following: Annotated[
         Path | None,

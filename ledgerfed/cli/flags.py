@@ -8,13 +8,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import wraps
 from inspect import Parameter
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 
 import typer
 
 from ledgerfed.commands.signature import Option, declared, parameters_of, with_parameters
 
 Command = Callable[..., None]
+FIRST_OF_CLIENT: Final = "client python time_limit options config public"
+FIRST_OF_PLAN: Final = "rule top_k bits gossip_steps"
+"""The keywords of two groups that programs may pass by position, so that later ones come last."""
 
 
 def flag(group: type, keyword: str) -> Any:

@@ -7,7 +7,7 @@ from typing import Annotated, Unpack
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import with_flags
+from ledgerfed.cli.flags import FIRST_OF_CLIENT, FIRST_OF_PLAN, with_flags
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.commands.keywords import ColumnKeywords, InitKeywords, ReadingKeywords
@@ -20,6 +20,8 @@ from ledgerfed.released import keep_released
     "name members file as_json task modalities horizon publish_units",
     ReadingKeywords,
     "family privacy epsilon",
+    FIRST_OF_CLIENT,
+    FIRST_OF_PLAN,
 )
 def init(
     table: Annotated[

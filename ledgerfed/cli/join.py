@@ -7,10 +7,10 @@ from typing import Annotated, Unpack
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import with_flags
+from ledgerfed.cli.flags import FIRST_OF_CLIENT, with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords, RunKeywords
+from ledgerfed.commands.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.released import keep_released
 
@@ -18,10 +18,10 @@ from ledgerfed.released import keep_released
 @with_flags(
     "invitation data",
     ColumnKeywords,
-    "family directory listen peers rpc other_size",
-    RunKeywords,
+    "family directory listen peers rpc other_size rounds poll",
     "page as_json anchor_chain table modalities",
     ReadingKeywords,
+    FIRST_OF_CLIENT,
 )
 def join(
     invitation: Annotated[str, typer.Argument(help="What the inviting member has sent.")],

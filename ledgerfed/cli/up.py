@@ -8,10 +8,10 @@ from typing import Annotated, Unpack
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import with_flags
+from ledgerfed.cli.flags import FIRST_OF_CLIENT, with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ReadingKeywords, RunKeywords, UpKeywords
+from ledgerfed.commands.keywords import ReadingKeywords, UpKeywords
 from ledgerfed.errors import ConfigurationError
 
 SIMULATED = Path("ledgerfed-simulated")
@@ -22,11 +22,11 @@ class _UpFlags(UpKeywords, ReadingKeywords, total=False):
 
 
 @with_flags(
-    "file rpc directory",
-    RunKeywords,
+    "file rpc directory rounds poll",
     "following simulate target time series keep_unusual page as_json public_rpc anchor_chain",
     ReadingKeywords,
     "family private listen",
+    FIRST_OF_CLIENT,
 )
 def up(
     simulate: Annotated[

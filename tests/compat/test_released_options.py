@@ -1,6 +1,7 @@
 """Programs that build on the command line's released modules keep working."""
 
 from importlib import import_module
+from inspect import signature
 
 import pytest
 import typer
@@ -30,3 +31,33 @@ def test_a_command_takes_its_released_arguments_by_position_and_by_name():
         up("f.toml", None, "node", None, 1.0, None, None, "riders")
     with pytest.raises(ConfigurationError, match="--simulate trains no network"):
         up(simulate="a.csv", option=["epochs=2"])
+
+
+RELEASED_ORDER = {
+    "config:config_propose": (
+        "following directory rpc as_json rule top_k bits gossip_steps stale_rounds stale_discount "
+    ),
+    "init:init": (
+        "table target time series query keep_unusual name members file as_json task modality horizon "
+        "publish_units freq agg timezone country sheet family privacy epsilon client python time_limit "
+        "option config public rule top_k bits gossip_steps "
+    ),
+    "join:join": (
+        "invitation data target time series query keep_unusual family directory listen peers rpc "
+        "other_size rounds poll page as_json anchor_chain table modality freq agg timezone country sheet "
+        "client python time_limit option config public "
+    ),
+    "up:up": (
+        "file rpc directory rounds poll following simulate target time series keep_unusual page as_json "
+        "public_rpc anchor_chain freq agg timezone country sheet family private listen client python "
+        "time_limit option config public "
+    ),
+}
+
+
+@pytest.mark.parametrize("command", RELEASED_ORDER)
+def test_later_flags_come_after_the_released_ones(command):
+    module, name = command.split(":")
+    released = RELEASED_ORDER[command].split()
+    parameters = signature(getattr(import_module(f"ledgerfed.cli.{module}"), name)).parameters
+    assert [*parameters][: len(released)] == released
