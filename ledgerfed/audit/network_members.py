@@ -1,4 +1,7 @@
-"""What the audit of a network says of each member: its agreed size, its claim, its weight, what it earned."""
+"""What the audit of a network says of each member: its agreed size, its claim, its weight, what it earned.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

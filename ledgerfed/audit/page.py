@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from ledgerfed.audit import network_limits
 from ledgerfed.audit.charter import in_utc
 from ledgerfed.audit.claims import ranges
 from ledgerfed.audit.conduct import is_refusal
@@ -71,6 +72,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         trained=report.network and network_sections(report.network.design, report.network.traffic),
         lighter=lighter_updates(report.manifests, name, ON_NODES),
         stale=sorted(stale.items()),
+        limits=network_limits,
         reliability=reputation_words(config),
         by_test=_by_test(report),
         one=ONE,

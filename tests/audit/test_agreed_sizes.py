@@ -1,12 +1,14 @@
 """An audit holds a network's first sizes against its charter, and reports sizes and who has changed them."""
 
 from dataclasses import replace
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 from support.chartered import PROPOSAL, StudyWalk, answer, signed_proposal
 from support.network_walk import NAMES, NetworkWalk, genesis_of
 
+from ledgerfed.audit.network_limits import PASSING
 from ledgerfed.audit.page import report_page
 from ledgerfed.membership.stakes import with_sizes
 from ledgerfed.protocol.charter import Charter
@@ -15,7 +17,7 @@ from ledgerfed.protocol.totals import Stake
 from ledgerfed.tasks.network.defaults import network_config
 
 
-@pytest.mark.threat("W6")
+@pytest.mark.threat("W2")
 @pytest.mark.parametrize(
     ("stated", "first", "passes"),
     [
@@ -36,7 +38,7 @@ def test_a_studys_first_sizes_follow_from_its_approvals(verify, stated, first, p
     assert report.passed if passes else "the first agreed sizes" in report.failure.found
 
 
-@pytest.mark.threat("W6")
+@pytest.mark.threat("W2")
 def test_the_report_has_the_sizes_and_names_one_that_the_owner_changed_alone(verify):
     walk = NetworkWalk(training=Training(sizes=(50, 61, 62, 0, 64)))
     walk.run_round()
@@ -56,3 +58,9 @@ def test_the_report_has_the_sizes_and_names_one_that_the_owner_changed_alone(ver
     section = page[page.index("<section><h2>Sizes and") :].partition("</section>")
     rows = [[cell.text for cell in row] for row in ElementTree.fromstring("".join(section[:2])).iter("tr")]
     assert rows[2][:2] == ["<b>South</b>", "7,000; changed by the owner without a vote in epoch 1"]
+    assert rows[-len(PASSING) :] == [*map(list, PASSING)]
+
+
+def test_the_manual_has_the_reports_table_of_what_passes():
+    page = (Path(__file__).parents[2] / "docs" / "reputation.md").read_text("utf-8")
+    assert "\n".join(f"| {' | '.join(row)} |" for row in PASSING) in page

@@ -1,0 +1,34 @@
+"""What passes the gates of a network that earns its reputation, and which `rule` helps against it.
+
+docs/networks-results.md has the measurements behind each row.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+HEADINGS: Final = ("what passes", "what it does", "which rule helps")
+PASSING: Final = (
+    (
+        "other members' earlier updates",
+        "earns reputation without training, and costs little accuracy",
+        "none",
+    ),
+    (
+        "wrong labels at one member",
+        "is often excused as unlike data, and costs a little accuracy",
+        "none does better than the default",
+    ),
+    ("wrong labels at several members", "is often admitted, and costs some accuracy", "multi-krum"),
+    (
+        "harm that is adapted to the gates",
+        "costs much accuracy, the more so from several members",
+        "multi-krum",
+    ),
+    ("a backdoor from one member", "mostly takes hold", "median or multi-krum"),
+    ("a backdoor from a third of the members", "takes hold", "none"),
+    ("a backdoor from an agreed giant", "takes hold", "median or multi-krum, which lose the giant's data"),
+)
+PRICE: Final = "Both rules cost accuracy without an attack, most where a member alone holds a class."
