@@ -5,6 +5,8 @@ Rules:
 - an empty line comes after BEAT_SECONDS without a block, so a reader can tell a quiet chain from a lost one;
 - of many blocks that come at once, only the newest MOST_AT_ONCE are told;
 - the stream of a reader that falls MOST_WAITING messages behind ends.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

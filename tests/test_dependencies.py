@@ -40,6 +40,7 @@ def test_nothing_is_imported_that_only_the_tests_install(names) -> None:
     known = {module.partition(".")[0] for one in wanted for module in modules_of(one.name)}
     known |= {"ledgerfed", "ledgerfed_api", "chain_devnet", "studies", "_typeshed", *sys.stdlib_module_names}
     known |= {"torch", "mlflow"}  # extras that the tests lack
+    known |= {"flwr"}  # only a worker imports it, under the interpreter of the member's app
     known |= {"polars"}  # a library whose frames a caller may bring
     assert {name.partition(".")[0] for name in names} - known == set()
 

@@ -6,6 +6,8 @@ Rules:
 - no integer on the way reaches 2^55.
 
 So the results are those of float32, but no compiler, processor or flush-to-zero mode can change a bit.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ Rules:
 - running statistics are no parameters: they move by the plain step, and their moments stay zero. So do those
   of the tensors that rounds do not change, whose step is zero;
 - weights saturate as they do without an optimiser, and the state does not depend on that.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

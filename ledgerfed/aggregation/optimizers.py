@@ -10,6 +10,8 @@ With the learning rate r, in the arithmetic of `aggregation.binary32`, and as in
 
 Steps and moves are on the model's grid. Moments are floating-point and in the weights' own units, so they are
 as precise for a step of one grid unit as for the largest that the gates admit.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

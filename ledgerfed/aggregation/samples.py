@@ -3,6 +3,8 @@
 The **sample** is at most SAMPLES positions, and no more than a shard has. They are evenly spaced among the
 values that members descend on: those of floating-point tensors that are no running statistics.
 What reads shards raises as `aggregation.sharded` does.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -427,8 +427,9 @@ def audit_move(
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Move a network's old rounds into a bundle: write it, verify it, and only then delete their shards.
+    """Move a network's old rounds into a bundle.
 
+    Their shards are deleted once the bundle is written and verified.
     The node may run meanwhile. A later bundle has only the shards that are new, so keep them all.
     Without -o, the node records where the --earlier bundles are now, and ends a move that was interrupted.
 

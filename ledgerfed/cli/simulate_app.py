@@ -1,4 +1,7 @@
-"""`ledgerfed simulate --client APP`: a Flower app among simulated members."""
+"""`ledgerfed simulate --client APP`: a Flower app among simulated members.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

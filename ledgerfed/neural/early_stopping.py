@@ -1,4 +1,7 @@
-"""A member's one bit for early stopping; `consensus.finish` counts the members' bits."""
+"""A member's one bit for early stopping; `consensus.finish` counts the members' bits.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The file in which a node keeps a client's personal arrays, which never travel, over restarts."""
+"""The file in which a node keeps a client's personal arrays, which never travel, over restarts.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -8,6 +8,8 @@ Rules:
 - it is called once for each number, and never for `get_parameters`, which belongs to no round.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

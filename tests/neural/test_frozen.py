@@ -110,6 +110,7 @@ SHARED = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 @pytest.mark.parametrize("make", [lambda net, seed=0: adapter(net, seed, pin_frozen=True), WholeState])
 def test_only_what_is_trained_travels_and_tied_weights_once(make, tmp_path):
@@ -127,6 +128,7 @@ def test_only_what_is_trained_travels_and_tied_weights_once(make, tmp_path):
         ClientLearner(make(tuned(1)), fed.basis).check()
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_frozen_weights_of_a_small_module_travel_so_they_may_begin_at_random():
     fed = run([adapter(tuned(seed), seed) for seed in range(4)])
@@ -135,6 +137,7 @@ def test_frozen_weights_of_a_small_module_travel_so_they_may_begin_at_random():
     np.testing.assert_allclose(fed.parameters()[0], tuned()[0].weight, atol=1e-6)
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_a_module_that_is_too_large_to_travel_pins_by_itself(monkeypatch):
     monkeypatch.setattr(frozen, "MOST_VALUES", 70)
@@ -142,6 +145,7 @@ def test_a_module_that_is_too_large_to_travel_pins_by_itself(monkeypatch):
     assert (basis.size, basis.pinned) == (41, found(WholeState(tuned()))[0].pinned)
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_a_client_that_returns_its_adapters_alone_pins_the_frozen_weights_that_it_leaves_out():
     def client(net):
@@ -154,6 +158,7 @@ def test_a_client_that_returns_its_adapters_alone_pins_the_frozen_weights_that_i
         ClientLearner(client(tuned(1)), basis).check()
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_the_unused_original_of_a_layer_that_peft_copies_is_not_pinned():
     from torch import nn
@@ -164,6 +169,7 @@ def test_the_unused_original_of_a_layer_that_peft_copies_is_not_pinned():
     assert list(frozen.frozen_weights(net)) == ["body.weight"]
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_a_pinned_weight_must_stay_frozen():
     client = adapter(tuned(), pin_frozen=True)
@@ -172,6 +178,7 @@ def test_a_pinned_weight_must_stay_frozen():
         client.fit(client.get_parameters(), {})
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_personal_layers_are_trained_and_stay_with_the_member():
     import torch
@@ -189,6 +196,7 @@ def test_personal_layers_are_trained_and_stay_with_the_member():
         adapter(tuned(), personal="2").set_personal(client.get_personal())
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 @pytest.mark.parametrize("personal", ["head", 5, int])
 def test_an_unknown_personal_layer_is_refused(personal):
@@ -196,6 +204,7 @@ def test_an_unknown_personal_layer_is_refused(personal):
         adapter(tuned(), personal=personal)
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_the_logits_of_a_hugging_face_output_are_read():
     import torch
@@ -209,6 +218,7 @@ def test_the_logits_of_a_hugging_face_output_are_read():
         assert "accuracy" in client.evaluate(client.fit(client.get_parameters(), {})[0], {})[2]
 
 
+@pytest.mark.slow
 @pytest.mark.torch
 def test_a_tiny_learning_rate_gets_a_finer_grid():
     x = np.eye(4, dtype=np.float32)

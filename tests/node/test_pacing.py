@@ -16,8 +16,10 @@ class Members:
 
     def __init__(self) -> None:
         self.transport, self.leaves = InProcessTransport(), {}
-        config = SimpleNamespace(faults=1, min_updates=3, windows=SimpleNamespace(commit=4 * GRACE))
-        view = SimpleNamespace(round=1, opened_at=b"1", members=[b"member"] * 10)
+        config = SimpleNamespace(
+            faults=1, min_updates=3, windows=SimpleNamespace(commit=4 * GRACE), training=None
+        )
+        view = SimpleNamespace(round=1, opened_at=b"1", members=[b"member"] * 10, certified=())
         self.chain = SimpleNamespace(config=config, view=view, head=0)
         self.pacings = [Pacing(self._node(index)) for index in range(10)]
 
