@@ -192,10 +192,10 @@ $(VENV)/$(BYZFL)/installed: $(VENV)/installed-test
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) --no-deps $(subst -,==,$(BYZFL))
 	@touch $@
 
-# The locked test environment once more, with PyTorch; as for byzfl, that has no hashes.
+# The locked test environment once more, with PyTorch and MLflow; as for byzfl, those have no hashes.
 $(TORCH)/installed-torch: $(LOCKS)/test.txt pyproject.toml
 	$(MAKE) $(TORCH)/installed-test VENV=$(TORCH)
-	$(subst $(BIN),$(@D)/bin,$(PIP)) torch==2.13.0 safetensors==0.8.0
+	$(subst $(BIN),$(@D)/bin,$(PIP)) torch==2.13.0 safetensors==0.8.0 mlflow-skinny==3.19.0
 	@touch $@
 
 # A member's own environment, which has Flower and no ledgerfed.

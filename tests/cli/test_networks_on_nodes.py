@@ -226,6 +226,7 @@ def test_four_architectures_distil_on_a_public_set_while_the_chain_moves(nodes: 
 
 def test_stated_sizes_are_agreed_and_a_giant_counts_in_full_only_after_a_quorums_vote(nodes: Nodes) -> None:
     done(f"init {tiny(0)} --option rows=600 --size 600")
+    settle(member="north")
     nodes.found({name: f"{tiny(seed)} --size 60" for seed, name in enumerate(PARTNERS, 1)})
     nodes.hear("south", "sizes", r"^north none \(says 600\); south 60; east 60; west 60$")
     nodes.hear("north", "sizes", "no agreed size.*`ledgerfed config propose --size north=600`")
