@@ -4,7 +4,7 @@
 
 No line of an example changes. `flower_stand_ins/` replaces the libraries that download its data, and seeds
 its calls, so both runs have the same first weights, data and batches. It prints Markdown, and progress to
-stderr. docs/networks-results.md has the method.
+stderr. docs/measurements/networks.md has the method.
 """
 
 from __future__ import annotations

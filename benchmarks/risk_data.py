@@ -1,7 +1,7 @@
 """Public data sets as `simulate_risk` takes them, dealt out to members by patient or machine.
 
 The folder holds `icu/` (PhysioNet/CinC Challenge 2012, sets A and B), `cmapss/` (NASA C-MAPSS FD001),
-`heart/` (UCI Heart Disease) and `trials/`; docs/risk-results.md has the files.
+`heart/` (UCI Heart Disease) and `trials/`; docs/measurements/risk.md has the files.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
     python benchmarks/risk_sites.py FOLDER [STUDY ...] [--seeds 0 1 2 3 4]
 
 FOLDER holds `trials/IST.csv`, the International Stroke Trial. The outcome is death within six months, and the
-features are attributes at randomisation. docs/risk-results.md has the last results.
+features are attributes at randomisation. docs/measurements/risk.md has the last results.
 """
 
 from __future__ import annotations

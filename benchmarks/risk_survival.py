@@ -4,7 +4,7 @@
 
 FOLDER holds `trials/IST.csv`. The study `reference` needs lifelines and scikit-survival, which
 are no dependencies of ledgerfed; `--reference-python` names an interpreter that has them.
-docs/risk-results.md has the last results.
+docs/measurements/risk.md has the last results.
 """
 
 from __future__ import annotations

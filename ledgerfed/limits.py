@@ -1,4 +1,4 @@
-"""The largest input that forecasts accept, the same in Python and on the command line (docs/tables.md)."""
+"""The largest input that forecasts accept, in Python and on the command line (docs/reference/tables.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Writes docs/reference.md: every command, setting and resource, from the program itself.
+"""Writes docs/reference/commands.md: every command, setting and resource, from the program itself.
 
 `python scripts/reference_page.py` writes the page; a test compares it.
 """
@@ -26,7 +26,7 @@ from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ROOT: Final = Path(__file__).resolve().parents[1]
-PAGE: Final = ROOT / "docs" / "reference.md"
+PAGE: Final = ROOT / "docs" / "reference" / "commands.md"
 HEAD: Final = """\
 # Reference
 

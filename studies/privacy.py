@@ -1,4 +1,4 @@
-"""What can others read from what a member sends? The figures of docs/threats.md, "What an update reveals".
+"""What can others read from what a member sends? The figures of docs/explanation/threats.md.
 
     python -m studies.privacy [--trials 12]
 

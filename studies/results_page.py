@@ -1,9 +1,10 @@
-"""Put what `ledgerfed evaluate` found into README.md and docs/results.md.
+"""Put what `ledgerfed evaluate` found into README.md and docs/measurements/forecasts.md.
 
     LEDGERFED_PRETRAINED= ledgerfed evaluate --dir docs/evaluation
     python -m studies.results_page
 
-Run it in the top folder of a clone. Both pages get the four measures, and docs/results.md every rival too.
+Run it in the top folder of a clone. Both pages get the four measures, and docs/measurements/forecasts.md
+every rival too.
 """
 
 from __future__ import annotations
@@ -29,7 +30,10 @@ def main(arguments: Sequence[str]) -> int:
     """Replace the tables between their marks, and return the exit code; on an error no page is changed."""
     parser = argparse.ArgumentParser(prog="python -m studies.results_page", description=__doc__)
     parser.add_argument("results", nargs="?", type=Path, default=Path("docs/evaluation/results.json"))
-    results, pages = parser.parse_args(arguments).results, (Path("README.md"), Path("docs/results.md"))
+    results, pages = (
+        parser.parse_args(arguments).results,
+        (Path("README.md"), Path("docs/measurements/forecasts.md")),
+    )
     try:
         four = list(table(read_results(results, frozenset({"measures"}))["measures"]))
         readme, page = (replace_table(path.read_text("utf-8"), four, *MEASURES) for path in pages)

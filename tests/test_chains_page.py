@@ -1,4 +1,4 @@
-"""docs/chains.md: every command of the page runs, in order, in one shell."""
+"""docs/how-to/chains.md: every command of the page runs, in order, in one shell."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from support.client_programs import foundry_program
 from support.command_line import commands_of, run_in_shell
 from support.ports import reserved_port
 
-PAGE = Path(__file__).parents[1] / "docs" / "chains.md"
+PAGE = Path(__file__).parents[1] / "docs" / "how-to" / "chains.md"
 BLOCK_TIME = "0.3"
 
 
@@ -33,7 +33,7 @@ def _script() -> str:
 @pytest.mark.slow
 def test_every_command_of_the_page_runs(tmp_path: Path) -> None:
     clinics = tmp_path / "clinics"
-    shutil.copytree(PAGE.parent / "tutorial", clinics)
+    shutil.copytree(PAGE.parents[1] / "tutorial", clinics)
     (clinics / "bin").mkdir()
     (clinics / "bin" / "anvil").symlink_to(foundry_program("anvil"))
     done = run_in_shell(_script(), clinics)

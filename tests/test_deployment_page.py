@@ -1,4 +1,4 @@
-"""docs/deployment.md: its commands on six machines, which reach each other by name, with TLS between them.
+"""docs/how-to/deployment.md: its commands on six machines, which reach each other by name, over TLS.
 
 The machines are network namespaces (Linux, iproute2). Small programs play the parts of `sudo` and systemd:
 they run what the unit file says.
@@ -22,8 +22,8 @@ from support.command_line import MAIN
 from support.processes import started
 from support.waiting import until
 
-PAGE = Path(__file__).parents[1] / "docs" / "deployment.md"
-UNIT = PAGE.parent / "deployment" / "ledgerfed.service"
+PAGE = Path(__file__).parents[1] / "docs" / "how-to" / "deployment.md"
+UNIT = PAGE.parents[1] / "deployment" / "ledgerfed.service"
 PARTNERS = ("south", "east", "west")
 MACHINES = ("relay", "north", *PARTNERS, "centre")
 INTERNET = """
@@ -118,7 +118,7 @@ def machines(tmp_path: Path) -> Iterator[Machines]:
     with ExitStack() as stack:
         found = Machines(tmp_path, stack)
         for name in ("north", *PARTNERS):
-            shutil.copy(PAGE.parent / "tutorial" / f"{name}.csv", tmp_path / name)
+            shutil.copy(PAGE.parents[1] / "tutorial" / f"{name}.csv", tmp_path / name)
             (tmp_path / name / "backup.passphrase").write_text(f"the passphrase of {name}\n")
         _write_table(tmp_path / "centre" / "centre.csv")
         yield found
@@ -126,7 +126,7 @@ def machines(tmp_path: Path) -> Iterator[Machines]:
 
 def _write_table(path: Path) -> None:
     """Write a generated table like the tutorial's: North's usual week, with noise of its own."""
-    table = pd.read_csv(PAGE.parent / "tutorial" / "north.csv")
+    table = pd.read_csv(PAGE.parents[1] / "tutorial" / "north.csv")
     usual = table.groupby([table.index % 7, "holiday"])["visits"].transform("mean")
     noisy = usual * np.random.default_rng(0).normal(1, 0.08, len(table))
     table.assign(visits=noisy.round().where(table["visits"].notna())).to_csv(path, index=False)

@@ -119,10 +119,13 @@ def test_only_the_pages_about_upgrades_may_name_a_moved_module(tmp_path):
     text = "`ledgerfed.consensus.standing`, `fusion/`, `ledgerfed/consensus/standing.py`"
     project = small_project(
         tmp_path,
-        **{"docs/upgrading.md": f"{text}, `consensus.gone`\n`consensus.old` is gone.", "docs/page.md": text},
+        **{
+            "docs/how-to/upgrading.md": f"{text}, `consensus.gone`\n`consensus.old` is gone.",
+            "docs/page.md": text,
+        },
     )
     assert len(project.faults_of_page("docs/page.md")) == 3
-    [fault] = project.faults_of_page("docs/upgrading.md")
+    [fault] = project.faults_of_page("docs/how-to/upgrading.md")
     assert "consensus.gone" in fault
 
 

@@ -48,6 +48,6 @@ def test_a_module_is_released_or_documented_or_else_marked_as_internal(package):
 
 @pytest.mark.parametrize("module", PUBLIC)
 def test_the_documentation_lists_every_public_name(module):
-    page = (Path(__file__).parents[1] / "docs" / "python.md").read_text("utf-8")
+    page = (Path(__file__).parents[1] / "docs" / "reference" / "python.md").read_text("utf-8")
     section = page.partition("## What is public")[2]
     assert {*public_names(module)} - {*re.findall(r"`(\w+)`", section)} == set()

@@ -1,4 +1,4 @@
-"""docs/reference.md has what the program says of itself."""
+"""docs/reference/commands.md has what the program says of itself."""
 
 from __future__ import annotations
 

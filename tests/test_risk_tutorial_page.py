@@ -1,4 +1,4 @@
-"""docs/risk-tutorial.md: from four clinics' files to risks and a verified bundle, by the page's commands."""
+"""docs/tutorial/risk.md: from four clinics' files to risks and a verified bundle, by the page's commands."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from support.command_line import Ended, commands_of, run_in_shell
 import ledgerfed as lf
 from ledgerfed.measures.metrics import auroc
 
-PAGE = Path(__file__).parents[1] / "docs" / "risk-tutorial.md"
-FOLDER = PAGE.parent / "tutorial" / "risk"
+PAGE = Path(__file__).parents[1] / "docs" / "tutorial" / "risk.md"
+FOLDER = PAGE.parents[1] / "tutorial" / "risk"
 HOMES = {"north": "ledgerfed-node", "south": "south/node", "east": "east/node", "west": "west/node"}
 PREDICT, SIMULATE = "ledgerfed predict", "for name in"
 UNTIL_CONVERGED = (

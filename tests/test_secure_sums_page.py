@@ -1,4 +1,4 @@
-"""docs/secure-sums.md: seven nodes train by the page's commands, one is named, one killed, none seen."""
+"""docs/tutorial/secure-aggregation.md: seven nodes train, one is named, one killed, none seen."""
 
 from __future__ import annotations
 
@@ -137,7 +137,10 @@ class Clinics:
 
 @pytest.fixture(scope="module")
 def clinics(tmp_path_factory: pytest.TempPathFactory) -> Clinics:
-    folder, script = tmp_path_factory.mktemp("clinics"), commands_of(DOCS / "secure-sums.md")
+    folder, script = (
+        tmp_path_factory.mktemp("clinics"),
+        commands_of(DOCS / "tutorial" / "secure-aggregation.md"),
+    )
     script = script.replace("kill -9", until("step 3 of 16", 1, 7) + "kill -9")
     run_recorded(
         script.replace("ledgerfed predict", until(" converged ", 6, 6) + "ledgerfed predict", 1), folder
@@ -227,7 +230,7 @@ def test_a_share_is_only_with_its_dealer_and_its_holder_until_the_batch_is_over(
 
 def test_the_same_search_finds_each_update_of_an_open_federation(tmp_path: Path) -> None:
     folder = Path(shutil.copytree(DOCS / "tutorial" / "risk", tmp_path / "clinics"))
-    script = commands_of(DOCS / "risk-tutorial.md").partition("ledgerfed predict")[0]
+    script = commands_of(DOCS / "tutorial" / "risk.md").partition("ledgerfed predict")[0]
     ending = "ledgerfed audit export -o bundle.zip\nkill $(jobs -p); wait\n"
     run_recorded(script + until("round    1  newton step", 4, 4) + ending, folder)
     homes = [folder / "ledgerfed-node", *(folder / name / "node" for name in ("south", "east", "west"))]

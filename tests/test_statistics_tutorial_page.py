@@ -1,4 +1,4 @@
-"""docs/statistics-tutorial.md: seven nodes go from files to tables, and no site's own figures are seen."""
+"""docs/tutorial/statistics.md: seven nodes go from files to tables, and no site's own figures are seen."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ from ledgerfed.training.answers import AnsweringTask
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 
-PAGE = Path(__file__).parents[1] / "docs" / "statistics-tutorial.md"
+PAGE = Path(__file__).parents[1] / "docs" / "tutorial" / "statistics.md"
 MEMBERS, KILLED = range(7), 3
 ROWS, SIZES = [420, 350, 290, 240, 200, 150, 45], [512, 512, 512, 256, 256, 256, 64]
 SECONDS = 900

@@ -1,4 +1,4 @@
-"""docs/threats.md: every threat has a test of its own, every marker a threat, and the page says which."""
+"""docs/explanation/threats.md: every threat has a test, every marker a threat, and the page says which."""
 
 from __future__ import annotations
 

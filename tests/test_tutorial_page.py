@@ -1,4 +1,4 @@
-"""docs/tutorial.md: from four tables to four members' forecasts, by exactly the commands of the page.
+"""docs/tutorial/forecasts.md: from four tables to four members' forecasts, by the commands of the page.
 
 Then a week passes: the tables grow, nobody restarts anything, and the forecasts meet the truth.
 """
@@ -18,7 +18,7 @@ from support.command_line import commands_of, ledgerfed, run_in_shell
 
 import ledgerfed as lf
 
-PAGE = Path(__file__).parents[1] / "docs" / "tutorial.md"
+PAGE = Path(__file__).parents[1] / "docs" / "tutorial" / "forecasts.md"
 MEMBERS = {"ledgerfed-node": 111, "south": 60, "east": 190, "west": 80}
 """Where each clinic's node is, and about how many visits it expects on a Friday."""
 FORECAST = "ledgerfed forecast"
@@ -45,7 +45,7 @@ def until_all_have(rounds: int) -> str:
 @pytest.mark.slow
 def test_the_commands_of_the_page_give_every_member_forecasts_that_follow_its_table(tmp_path: Path) -> None:
     clinics = tmp_path / "clinics"
-    shutil.copytree(PAGE.parent / "tutorial", clinics)
+    shutil.copytree(PAGE.parents[1] / "tutorial", clinics)
     (clinics / "week.py").write_text(A_WEEK_PASSES)
     script = commands_of(PAGE)
     assert len(re.findall(r"^(?:ledgerfed|\$\()", script, re.MULTILINE)) <= 8

@@ -1,6 +1,6 @@
-"""The table of methods in docs/devnet.md, made from the methods themselves.
+"""The table of methods in docs/reference/devnet.md, made from the methods themselves.
 
-`python -m chain_devnet.rpc.reference docs/devnet.md` writes it anew.
+`python -m chain_devnet.rpc.reference docs/reference/devnet.md` writes it anew.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from pathlib import Path
 from chain_devnet.rpc.dispatch import METHODS
 from chain_devnet.rpc.subscriptions import Subscriptions
 
-BEGIN = "<!-- methods: made by python -m chain_devnet.rpc.reference docs/devnet.md -->\n"
+BEGIN = "<!-- methods: made by python -m chain_devnet.rpc.reference docs/reference/devnet.md -->\n"
 END = "<!-- end of methods -->\n"
 
 SESSION: Mapping[str, Callable[..., object]] = {

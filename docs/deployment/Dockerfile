@@ -1,6 +1,6 @@
 # docker build --file docs/deployment/Dockerfile --tag ledgerfed .
 FROM python:3.11-slim
-# demo, extras or torch: see docs/deployment.md.
+# demo, extras or torch: see docs/how-to/deployment.md.
 ARG LOCK=demo
 WORKDIR /src
 COPY requirements/build.txt requirements/${LOCK}.txt requirements/

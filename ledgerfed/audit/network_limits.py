@@ -1,6 +1,6 @@
 """What passes the gates of a network that earns its reputation, and which `rule` helps against it.
 
-docs/networks-results.md has the measurements behind each row.
+docs/measurements/networks.md has the measurements behind each row.
 
 Internal: it may change in any release.
 """

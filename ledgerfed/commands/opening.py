@@ -12,8 +12,8 @@ from ledgerfed.runtime.studies.choosing import is_bare, named_directory
 def open_directory(directory: str | Path, study: str | None = None) -> Any:
     """Open a node's directory or one of its studies, whether the node runs or not; the result is the task's.
 
-    Without a `study` that is the root study, or the `Consortium` if there is none. docs/python.md has what
-    each task gives.
+    Without a `study` that is the root study, or the `Consortium` if there is none. docs/reference/python.md
+    has what each task gives.
     Raises:
         NotFoundError: no node has run there, or the study has not run at this site.
         ConfigurationError: the directory's record is damaged.

@@ -1,4 +1,4 @@
-"""Released commands, flags and Python names, as thin adapters over today's code (docs/upgrading.md).
+"""Released commands, flags and Python names, as thin adapters over today's code (docs/how-to/upgrading.md).
 
 Rules:
 - nothing here is ever removed, and nothing here is a second implementation;

@@ -9,7 +9,7 @@ Journal of the American Statistical Association 113):
   from the same rows, and it changes over the years;
 - errors of forecasts several rows ahead overlap, so neighbours are correlated and count as fewer errors.
 
-docs/results.md reports how often the true value then lies inside.
+docs/measurements/forecasts.md reports how often the true value then lies inside.
 """
 
 from __future__ import annotations

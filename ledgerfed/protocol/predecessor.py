@@ -1,4 +1,7 @@
-"""The federation that another one continues on a new contract, and what it hands over (docs/upgrading.md)."""
+"""The federation that another one continues on a new contract, and what it hands over.
+
+See docs/how-to/upgrading.md.
+"""
 
 from __future__ import annotations
 

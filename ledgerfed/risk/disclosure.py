@@ -11,7 +11,7 @@ changed. Rules:
 - a column in which fewer than `min_events` cases differ from the rest is sent as if none did
   (`risk.masking`).
 
-docs/threats.md says what an update reveals all the same.
+docs/explanation/threats.md says what an update reveals all the same.
 """
 
 from __future__ import annotations

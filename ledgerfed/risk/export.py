@@ -1,4 +1,4 @@
-"""A certified global risk model as a JSON document that is used without ledgerfed (docs/risk-export.md).
+"""A certified global risk model as a JSON document, for use without ledgerfed (docs/how-to/risk-export.md).
 
 Rules:
 - the document holds all that `risk.predict.Predictor` computes a global risk from, and nothing of a member's

@@ -17,7 +17,7 @@ from ledgerfed.store.directory_version import require_known
 def open_member(directory: str | Path) -> Any:
     """Open a node's directory, whether the node runs or not; the result is its task's.
 
-    docs/python.md has what each task gives.
+    docs/reference/python.md has what each task gives.
     Raises:
         NotFoundError: no node has run there.
         ConfigurationError: the directory's record is damaged.

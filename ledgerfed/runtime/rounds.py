@@ -208,7 +208,7 @@ def ledger_of(
         sleep=control.pause,
     )
     if ledger.contract == CONTRACT_1:
-        flawed = f"contract version {ledger.contract.version} has known flaws (docs/upgrading.md)"
+        flawed = f"contract version {ledger.contract.version} has known flaws (docs/how-to/upgrading.md)"
         control.tell("warning", f"{flawed}; `ledgerfed upgrade` moves the federation to today's")
     return ledger
 

@@ -1,4 +1,6 @@
-"""Put what `ledgerfed evaluate --attacks` found into docs/attacks.md, and its summary into docs/results.md.
+"""Put what `ledgerfed evaluate --attacks` found into docs/measurements/attacks.md.
+
+Its summary goes into docs/measurements/forecasts.md.
 
     LEDGERFED_PRETRAINED= ledgerfed evaluate --attacks --dir docs/evaluation
     python -m studies.attack_study.page
@@ -33,7 +35,7 @@ def replace_table(text: str, table: Sequence[str], begin: str = BEGIN, end: str 
 
 
 def sections(found: Record) -> Iterator[str]:
-    """Yield the generated part of docs/attacks.md."""
+    """Yield the generated part of docs/measurements/attacks.md."""
     yield from ("### Summary", "", *summary_table(found))
     yield from ("", "### Targets", "", *targets_table(found["targets"]))
     for name, attacks in by_scenario(found["attacks"]).items():
@@ -49,7 +51,10 @@ def main(arguments: Sequence[str]) -> int:
         found = read_results(results, frozenset({"without", "attacks", "targets", "rounds"}))
         if not all("absent" in calm for calm in found["without"]):
             raise InvalidValueError(f"{results} is of an earlier release; run `ledgerfed evaluate --attacks`")
-        for page, table in (("docs/attacks.md", sections), ("docs/results.md", summary_table)):
+        for page, table in (
+            ("docs/measurements/attacks.md", sections),
+            ("docs/measurements/forecasts.md", summary_table),
+        ):
             path = Path(page)
             path.write_text(replace_table(path.read_text("utf-8"), list(table(found))), "utf-8")
     except (LedgerFedError, OSError) as error:

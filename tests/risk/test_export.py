@@ -1,4 +1,4 @@
-"""The script of docs/risk-export.md gets the global model's risks from an exported file."""
+"""The script of docs/how-to/risk-export.md gets the global model's risks from an exported file."""
 
 import json
 import re
@@ -20,7 +20,7 @@ from ledgerfed.risk.predict import Predictor, asked_cases
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
-PAGE = (Path(__file__).parents[2] / "docs" / "risk-export.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[2] / "docs" / "how-to" / "risk-export.md").read_text("utf-8")
 (SCRIPT,) = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
 
 

@@ -12,21 +12,22 @@ DOCS = Path(__file__).parents[2] / "docs"
 
 def test_the_page_shows_the_committed_results():
     found = json.loads((DOCS / "evaluation" / "attacks.json").read_text("utf-8"))
-    page = (DOCS / "attacks.md").read_text("utf-8")
+    page = (DOCS / "measurements" / "attacks.md").read_text("utf-8")
     assert replace_table(page, list(sections(found))) == page
 
 
 def test_only_what_is_between_the_marks_changes_and_both_marks_are_needed(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
-    Path("docs").mkdir()
+    Path("docs/measurements").mkdir(parents=True)
     Path("found.json").write_text(json.dumps(results(part("ALIE", trial(1)))), "utf-8")
-    for page in ("attacks", "results"):
-        Path(f"docs/{page}.md").write_text(f"before\n{BEGIN}\nstale\n{END}\nafter", "utf-8")
+    pages = [Path(f"docs/measurements/{name}.md") for name in ("attacks", "forecasts")]
+    for page in pages:
+        page.write_text(f"before\n{BEGIN}\nstale\n{END}\nafter", "utf-8")
     assert main(["found.json"]) == 0
-    long, short = (Path(f"docs/{page}.md").read_text("utf-8") for page in ("attacks", "results"))
+    long, short = (page.read_text("utf-8") for page in pages)
     assert ("| ALIE |" in long, "| ALIE |" in short, "stale" in long + short) == (True, False, False)
     assert short.startswith(f"before\n{BEGIN}\n| scenario |")
     assert short.endswith(f"|\n{END}\nafter")
-    Path("docs/results.md").write_text("nothing", "utf-8")
+    Path("docs/measurements/forecasts.md").write_text("nothing", "utf-8")
     assert main(["found.json"]) == 1
     assert "no place for the table" in capsys.readouterr().err

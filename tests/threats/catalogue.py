@@ -1,4 +1,4 @@
-"""The threats by name, the tests that are marked with them, and the page that says so (docs/threats.md).
+"""The threats by name, the tests that are marked with them, and docs/explanation/threats.md.
 
 `python tests/threats/catalogue.py` writes the generated part of the page; a test compares it.
 """
@@ -17,7 +17,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TESTS = ROOT / "tests"
-PAGE = ROOT / "docs" / "threats.md"
+PAGE = ROOT / "docs" / "explanation" / "threats.md"
 TABLE = "<!-- the table, written by python tests/threats/catalogue.py -->"
 FURTHER = "<!-- the other table, written by python tests/threats/catalogue.py -->"
 LIST = "<!-- the tests, written by python tests/threats/catalogue.py -->"

@@ -5,7 +5,7 @@ lie inside the unit circle if and only if every reflection coefficient does. Eac
 even at scale 2^-48, so the answer is the same everywhere.
 
 A model with a root beyond the bound is contracted: a_l <- rho^l a_l multiplies every root by rho, whatever
-lags the basis has, and leaves the roots' angles unchanged (docs/forecasting.md).
+lags the basis has, and leaves the roots' angles unchanged (docs/explanation/forecasting.md).
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.tasks.network.settings import NO_SECURE_SUMS, WINDOW_SECONDS, NetworkDecisions
 
 _OF_ROUNDS: Final = {
-    "rule": "how the admitted updates become the next model; docs/networks.md lists the rules",
+    "rule": "how the admitted updates become the next model; docs/how-to/networks.md lists the rules",
     "top_k": "the share of its differences that a member sends, such as 0.05; the rest follow later",
     "bits": "8 or 16, for each difference",
     "gossip_steps": "so many times members train and average with their neighbours before a round",

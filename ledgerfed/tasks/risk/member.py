@@ -238,8 +238,9 @@ class RiskMember(Withdrawing):
         """Return the odds ratios of the shared model, with their confidence intervals.
 
         One that would mislead is NaN, and `withheld` says why. They describe a model that predicts; to
-        estimate and test an effect, use the task `statistics` (docs/statistics.md). After a fit by descent,
-        the intervals are estimated from the member's own cases; without those they are NaN, with a warning.
+        estimate and test an effect, use the task `statistics` (docs/how-to/statistics.md). After a fit by
+        descent, the intervals are estimated from the member's own cases; without those they are NaN, with a
+        warning.
         """
         import pandas as pd
 

@@ -6,7 +6,7 @@ In their order:
 3. for each numeric term, the rows above its low and those below its high, since a term may have two values;
 4. each cell of a cross table that the plan describes, if both of its columns are in the model.
 
-Censored patients are not guarded (docs/privacy.md).
+Censored patients are not guarded (docs/explanation/privacy.md).
 """
 
 from __future__ import annotations

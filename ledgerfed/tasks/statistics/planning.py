@@ -60,7 +60,7 @@ def make_plan(
     min_cell: int = 5,
     rows_per_column: int = 10,
 ) -> AnalysisPlan:
-    """Return the plan of `[[analysis]]` tables and a codebook `[columns]`, as in docs/statistics.md.
+    """Return the plan of `[[analysis]]` tables and a codebook `[columns]`, as in docs/how-to/statistics.md.
 
     Raises:
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.

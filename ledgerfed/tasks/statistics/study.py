@@ -82,7 +82,7 @@ def simulate_statistics(
             for `ledgerfed results`, `serve` and `audit`.
         directory: a new directory for these workspaces; by default `ledgerfed-study`.
 
-    docs/statistics.md has the methods.
+    docs/how-to/statistics.md has the methods.
     Raises:
         InvalidValueError: the frame or an argument cannot be used.
         ConfigurationError: the directory is not empty.

@@ -17,7 +17,7 @@ from released.lister.signatures import refused_calls
 
 REMEDY = (
     "Programs written against a release must keep working. Bring each fact back with an adapter in "
-    "ledgerfed/compat/ (docs/upgrading.md), and do not edit the snapshot."
+    "ledgerfed/compat/ (docs/how-to/upgrading.md), and do not edit the snapshot."
 )
 
 

@@ -13,7 +13,7 @@ from released.lister.names import MISSING, exported, find
 from ledgerfed.errors import LedgerFedError
 
 PUBLIC = ("ledgerfed", "ledgerfed.tasks.interface")
-"""The modules whose names docs/python.md lists."""
+"""The modules whose names docs/reference/python.md lists."""
 
 
 def import_facts(paths: Iterable[str]) -> Facts:

@@ -91,7 +91,7 @@ def simulate_network(
     Args:
         clients: objects with `get_parameters`, `fit` and `evaluate`, such as Flower's `NumPyClient` or
             `TorchClient`; a mapping names them. The first is the founder, and gives the first weights.
-            Or the folder of a Flower app, whose strategy gives the defaults below (docs/flower.md).
+            Or the folder of a Flower app, whose strategy gives the defaults below (docs/how-to/flower.md).
         rounds: by default the app's, or else 10.
         members: how many nodes run the app; each gets its `partition-id` and `num-partitions`.
         run_config, node_config: overrides of the app's run config; keys for all nodes, or a list with each's.
@@ -115,7 +115,8 @@ def simulate_network(
             round follows.
         on_progress: is told each round; by default a terminal shows them.
 
-    docs/networks.md has the details. A client that fails sits that round out, with a warning and a note.
+    docs/how-to/networks.md has the details. A client that fails sits that round out, with a warning and a
+    note.
     Raises:
         InvalidValueError: an argument cannot be used.
         FitError: the founder's client fails at the start, an app is refused, or no round is certified.

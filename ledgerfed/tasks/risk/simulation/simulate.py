@@ -110,8 +110,9 @@ def simulate_risk(
         publish_units: whether the founder publishes its means and spreads; by default only with open
             updates. Otherwise secure sums start from coarse ranges, and open updates need `units`.
 
-    `risk.options.RiskOptions` explains the other arguments, docs/risk.md the method. The member with the most
-    cases is the founder, whose units are shared. Whatever is doubtful in the input is a warning and a note.
+    `risk.options.RiskOptions` explains the other arguments, docs/how-to/risk.md the method. The member with
+    the most cases is the founder, whose units are shared. Whatever is doubtful in the input is a warning and
+    a note.
     Raises:
         InvalidValueError: the input cannot be used, or too few members have events enough.
     """
@@ -298,7 +299,7 @@ class RiskSimulation:
         """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`).
 
         One that would mislead is NaN, and `withheld` says why. They describe a model that predicts; to
-        estimate and test an effect, use `simulate_statistics(...).glm` (docs/statistics.md).
+        estimate and test an effect, use `simulate_statistics(...).glm` (docs/how-to/statistics.md).
         """
         return pd.DataFrame(map(asdict, self._defences.terms(level)))
 

@@ -99,7 +99,7 @@ def simulate_risk_transformer(
 
     The arguments from `rule` to `degree` are those of `simulate_network`.
     `options` has `steps`, `batch_size` or `learning_rate`. The other arguments are those of `simulate_risk`;
-    docs/transformer.md explains the method.
+    docs/how-to/transformer.md explains the method.
     Raises:
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: the input cannot be used, or no round is certified.
