@@ -22,7 +22,7 @@ WITHOUT_TORCH = 'import sys\nsys.modules.update(dict.fromkeys(["torch", "flwr", 
 FETCH = """
 import pathlib, sys, urllib.request
 port = pathlib.Path("south/page.port").read_text().strip()
-for name, path in {"dashboard.html": "", "history.json": "v1/history?stage=evaluate"}.items():
+for name, path in {"dashboard.html": "history", "history.json": "v1/history?stage=evaluate"}.items():
     url = f"http://127.0.0.1:{port}/studies/digits/{path}"
     pathlib.Path(name).write_bytes(urllib.request.urlopen(url).read())
 """
