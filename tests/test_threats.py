@@ -1,9 +1,9 @@
-"""docs/explanation/threats.md: every threat has a test, every marker a threat, and the page says which."""
+"""Every threat has a test, every marker a threat, and docs/reference/threat-tests.md says which."""
 
 from __future__ import annotations
 
 import pytest
-from threats.catalogue import PAGE, ROOT, Removal, marked, threats, unmarked, written
+from threats.catalogue import MODEL_PAGE, ROOT, TESTS_PAGE, Removal, marked, threats, unmarked, written
 
 NAMES = [*(f"N{k}" for k in range(1, 20)), *(f"V{k}" for k in range(1, 8))]
 KNOWN = threats()
@@ -43,9 +43,9 @@ def test_no_marker_names_an_unknown_threat(found):
     assert not {place: names for place, names in strangers.items() if names}
 
 
-def test_the_page_lists_the_tests_that_are_there(found):
-    page = PAGE.read_text(encoding="utf-8")
-    assert page == written(page, KNOWN, found), "run python tests/threats/catalogue.py"
+@pytest.mark.parametrize("page", [MODEL_PAGE, TESTS_PAGE], ids=lambda page: page.name)
+def test_the_pages_list_the_threats_and_tests_that_are_there(found, page):
+    assert page.read_text("utf-8") == written(KNOWN, found)[page], "run python tests/threats/catalogue.py"
 
 
 @pytest.mark.parametrize("threat", KNOWN[: len(NAMES)], ids=NAMES)

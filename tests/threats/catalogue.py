@@ -1,6 +1,7 @@
-"""The threats by name, the tests that are marked with them, and docs/explanation/threats.md.
+"""The threats by name, the tests that are marked with them, and the two pages that list them.
 
-`python tests/threats/catalogue.py` writes the generated part of the page; a test compares it.
+`python tests/threats/catalogue.py` writes the generated parts of docs/explanation/threats.md and
+docs/reference/threat-tests.md; a test compares them.
 """
 
 from __future__ import annotations
@@ -17,7 +18,8 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TESTS = ROOT / "tests"
-PAGE = ROOT / "docs" / "explanation" / "threats.md"
+MODEL_PAGE = ROOT / "docs" / "explanation" / "threats.md"
+TESTS_PAGE = ROOT / "docs" / "reference" / "threat-tests.md"
 TABLE = "<!-- the table, written by python tests/threats/catalogue.py -->"
 FURTHER = "<!-- the other table, written by python tests/threats/catalogue.py -->"
 LIST = "<!-- the tests, written by python tests/threats/catalogue.py -->"
@@ -76,11 +78,13 @@ def unmarked() -> tuple[tuple[str, str], ...]:
     )
 
 
-def written(page: str, known: Sequence[Threat], tests: Sequence[Marked]) -> str:
-    """Return the page with its two generated parts as they must be."""
-    page = _between(page, TABLE, _table([threat for threat in known if threat.removals]))
-    page = _between(page, FURTHER, _short_table([threat for threat in known if not threat.removals]))
-    return _between(page, LIST, _list(known, tests))
+def written(known: Sequence[Threat], tests: Sequence[Marked]) -> dict[Path, str]:
+    """Return the text of both pages, with their generated parts as they must be."""
+    model = MODEL_PAGE.read_text(encoding="utf-8")
+    model = _between(model, TABLE, _table([threat for threat in known if threat.removals]))
+    model = _between(model, FURTHER, _short_table([threat for threat in known if not threat.removals]))
+    listing = _between(TESTS_PAGE.read_text(encoding="utf-8"), LIST, _list(known, tests))
+    return {MODEL_PAGE: model, TESTS_PAGE: listing}
 
 
 def _threat(entry: dict[str, Any]) -> Threat:
@@ -145,7 +149,7 @@ def _list(known: Sequence[Threat], tests: Sequence[Marked]) -> str:
     parts = []
     for threat in known:
         of_threat = [test for test in tests if threat.name in test.threats]
-        parts.append(f"**{threat.name}**\n")
+        parts.append(f"## {threat.name}\n")
         parts += [f"- `tests/{test.path}::{test.test}`" for test in of_threat]
         parts.append("")
     return "\n".join(parts).rstrip()
@@ -158,9 +162,9 @@ def _between(page: str, start: str, text: str) -> str:
 
 
 def main() -> None:
-    """Write the page."""
-    page = PAGE.read_text(encoding="utf-8")
-    PAGE.write_text(written(page, threats(), marked()), encoding="utf-8")
+    """Write the pages."""
+    for page, text in written(threats(), marked()).items():
+        page.write_text(text, encoding="utf-8")
 
 
 if __name__ == "__main__":
