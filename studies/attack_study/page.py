@@ -1,7 +1,5 @@
 """Put what `ledgerfed evaluate --attacks` found into docs/measurements/attacks.md.
 
-Its summary goes into docs/measurements/forecasts.md.
-
     LEDGERFED_PRETRAINED= ledgerfed evaluate --attacks --dir docs/evaluation
     python -m studies.attack_study.page
 
@@ -18,9 +16,10 @@ from typing import Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.evaluation.attacks.summary import Record, by_scenario
-from ledgerfed.evaluation.attacks.tables import attack_table, summary_table, targets_table
+from ledgerfed.evaluation.attacks.tables import attack_table, summary_table
 from ledgerfed.evaluation.check import read_results
 
+PAGE: Final = Path("docs/measurements/attacks.md")
 BEGIN: Final = "<!-- attacks: python -m studies.attack_study.page -->"
 END: Final = "<!-- /attacks -->"
 
@@ -37,13 +36,12 @@ def replace_table(text: str, table: Sequence[str], begin: str = BEGIN, end: str 
 def sections(found: Record) -> Iterator[str]:
     """Yield the generated part of docs/measurements/attacks.md."""
     yield from ("### Summary", "", *summary_table(found))
-    yield from ("", "### Targets", "", *targets_table(found["targets"]))
     for name, attacks in by_scenario(found["attacks"]).items():
         yield from ("", f"### Every attack on {name}", "", *attack_table(attacks))
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Replace the tables between the marks of both pages; return the exit code."""
+    """Replace the tables between the marks of the page; return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m studies.attack_study.page", description=__doc__)
     parser.add_argument("results", nargs="?", type=Path, default=Path("docs/evaluation/attacks.json"))
     results = parser.parse_args(arguments).results
@@ -51,12 +49,7 @@ def main(arguments: Sequence[str]) -> int:
         found = read_results(results, frozenset({"without", "attacks", "targets", "rounds"}))
         if not all("absent" in calm for calm in found["without"]):
             raise InvalidValueError(f"{results} is of an earlier release; run `ledgerfed evaluate --attacks`")
-        for page, table in (
-            ("docs/measurements/attacks.md", sections),
-            ("docs/measurements/forecasts.md", summary_table),
-        ):
-            path = Path(page)
-            path.write_text(replace_table(path.read_text("utf-8"), list(table(found))), "utf-8")
+        PAGE.write_text(replace_table(PAGE.read_text("utf-8"), list(sections(found))), "utf-8")
     except (LedgerFedError, OSError) as error:
         sys.stderr.write(f"{error}\n")
         return 1

@@ -1,4 +1,4 @@
-"""`python -m studies.attack_study.page` writes the tables of the attacks between the marks of two pages."""
+"""`python -m studies.attack_study.page` writes the tables of the attacks between the marks of their page."""
 
 import json
 from pathlib import Path
@@ -20,14 +20,13 @@ def test_only_what_is_between_the_marks_changes_and_both_marks_are_needed(tmp_pa
     monkeypatch.chdir(tmp_path)
     Path("docs/measurements").mkdir(parents=True)
     Path("found.json").write_text(json.dumps(results(part("ALIE", trial(1)))), "utf-8")
-    pages = [Path(f"docs/measurements/{name}.md") for name in ("attacks", "forecasts")]
-    for page in pages:
-        page.write_text(f"before\n{BEGIN}\nstale\n{END}\nafter", "utf-8")
+    page = Path("docs/measurements/attacks.md")
+    page.write_text(f"before\n{BEGIN}\nstale\n{END}\nafter", "utf-8")
     assert main(["found.json"]) == 0
-    long, short = (page.read_text("utf-8") for page in pages)
-    assert ("| ALIE |" in long, "| ALIE |" in short, "stale" in long + short) == (True, False, False)
-    assert short.startswith(f"before\n{BEGIN}\n| scenario |")
-    assert short.endswith(f"|\n{END}\nafter")
-    Path("docs/measurements/forecasts.md").write_text("nothing", "utf-8")
+    text = page.read_text("utf-8")
+    assert ("| ALIE |" in text, "stale" in text) == (True, False)
+    assert text.startswith(f"before\n{BEGIN}\n### Summary\n\n| scenario |")
+    assert text.endswith(f"|\n{END}\nafter")
+    page.write_text("nothing", "utf-8")
     assert main(["found.json"]) == 1
     assert "no place for the table" in capsys.readouterr().err
