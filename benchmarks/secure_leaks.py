@@ -3,7 +3,7 @@
     python benchmarks/secure_leaks.py FOLDER [STUDY ...] [--seeds 0 1 2] [--members 20 7 4]
 
 FOLDER has the ICU stays of `risk_data`; the railway stations are shipped. Each figure is a mean over the
-seeds, with its range. Errors are medians, in standard deviations. docs/explanation/privacy.md has the last
+seeds, with its range. Errors are medians, in standard deviations. docs/measurements/privacy.md has the last
 results.
 Risk models are fitted in one pass here; `secure_leaks_fits` measures the fit by descent beside that.
 

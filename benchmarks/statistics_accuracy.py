@@ -3,7 +3,7 @@
     python benchmarks/statistics_accuracy.py FOLDER [STUDY ...] [--privacy secure-sum open]
 
 FOLDER holds `trials/indo.csv` and `trials/IST.csv`. The exit code is 1 if a figure of the studies `indo` and
-`countries` misses its limit. docs/how-to/statistics.md has the last results.
+`countries` misses its limit. docs/measurements/statistics.md has the last results.
 """
 
 from __future__ import annotations

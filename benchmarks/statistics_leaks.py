@@ -3,7 +3,7 @@
     python benchmarks/statistics_leaks.py FOLDER [members cells differences] [--seeds 8]
 
 FOLDER has the ICU stays of `risk_data`, which only `members` reads; the other studies use generated rows.
-The readers are ours, so the figures are lower bounds. docs/explanation/privacy.md has the last results.
+The readers are ours, so the figures are lower bounds. docs/measurements/privacy.md has the last results.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What can others read from what a member sends? The figures of docs/explanation/threats.md.
+"""What can others read from what a member sends? The figures of docs/measurements/privacy.md.
 
     python -m studies.privacy [--trials 12]
 
