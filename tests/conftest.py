@@ -235,10 +235,11 @@ def store(request: pytest.FixtureRequest, tmp_path: Path, empty_store: Path) -> 
 
 @pytest.fixture(scope="session")
 def demonstration(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, dict[str, Any]]:
-    """A workspace of `ledgerfed demo --seed 3 --json`, and what it printed last."""
+    """A workspace of `ledgerfed demo --seed 3 --task forecast,risk --json`, and what it printed last."""
 
     def play(directory: Path) -> None:
-        ended = called("demo", "--seed", "3", "--dir", str(directory / "workspace"), "--json")
+        shown = ("--seed", "3", "--task", "forecast,risk")
+        ended = called("demo", *shown, "--dir", str(directory / "workspace"), "--json")
         assert ended.code == 0, ended.err
         (directory / "printed.json").write_text(json.dumps(ended.document), "utf-8")
 

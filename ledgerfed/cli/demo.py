@@ -1,4 +1,4 @@
-"""`ledgerfed demo`: a forecast and a risk federation, each from deployment to a verified audit bundle."""
+"""`ledgerfed demo`: forecasts, risks and a Cox model, each from deployment to a verified audit bundle."""
 
 from __future__ import annotations
 
@@ -12,11 +12,10 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.demo_text import program, proof, refusals
-from ledgerfed.cli.demo_workspace import OWN, PICTURE, RISK, claim
+from ledgerfed.cli.demo_text import OPEN_UPDATES, next_steps, proof, readers, refusals
+from ledgerfed.cli.demo_workspace import COX, OWN, PICTURE, RISK, STATISTICS, claim
 from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError, VerificationError
-from ledgerfed.runtime.progress import round_in_words
 from ledgerfed.runtime.storage.directory import SEED_FILE, founded
 from ledgerfed.simulation.progress import progress_bar
 
@@ -31,7 +30,7 @@ if TYPE_CHECKING:
 
 __all__ = ["OWN", "PICTURE", "SEED_FILE", "STEPS", "demo"]
 
-TASKS = ("forecast", "risk")
+TASKS = ("forecast", "risk", "statistics")
 ROUNDS, SCENARIO = 3, "transit"
 STEPS = ("commit", "open", "score", "reveal", "certify")
 """What every node does in a round."""
@@ -61,12 +60,16 @@ def demo(
     as_json: options.AsJson = False,
     task: Annotated[
         str | None,
-        typer.Option(help="forecast or risk; default: both, or forecast if one of its options is given."),
+        typer.Option(
+            help="forecast, risk or statistics, or several with commas; "
+            "default: all, or forecast if one of its options is given."
+        ),
     ] = None,
 ) -> None:
-    """Run and audit two federations with Byzantine nodes.
+    """Run and audit three federations on public data.
 
-    Eight railway stations forecast their riders, and six clinics predict their patients' risks.
+    Eight railway stations forecast their riders and six clinics predict their patients' risks, both with
+    Byzantine members. Four clinics fit a Cox model under secure aggregation.
 
     Example: ledgerfed demo --seed 7 --dir /tmp/federation
     """
@@ -76,7 +79,7 @@ def demo(
     chosen = find_scenario(SCENARIO if scenario is None else scenario)
     claim(directory, f"{seed} {chosen.name}", fresh=fresh)
     if sys.stderr.isatty():
-        sys.stderr.write("starting the chain and the nodes\n")
+        sys.stderr.write("starting the devnet and the nodes\n")
     document: dict[str, Any] = {}
     lines: list[str] = []
     if "forecast" in tasks:
@@ -86,7 +89,15 @@ def demo(
 
         document["risk"], more = risk_part(directory / RISK, seed, details=details)
         lines += more
-    document["verified"] = all(part.get("verified", True) for part in (document, document.get("risk", {})))
+    if "statistics" in tasks:
+        from ledgerfed.cli.demo_statistics import statistics_part
+
+        document["statistics"], more = statistics_part(directory / STATISTICS, seed, details=details)
+        lines += more
+    parts = (document, document.get("risk", {}), document.get("statistics", {}))
+    document["verified"] = all(part.get("verified", True) for part in parts)
+    workspaces = {"forecast": directory, "risk": directory / RISK, "statistics": directory / STATISTICS / COX}
+    lines += next_steps({name: workspaces[name] for name in tasks})
     emit(document, as_json=as_json, lines=lines)
     if not document["verified"]:
         raise typer.Exit(VerificationError.exit_code)
@@ -97,11 +108,12 @@ def _tasks(task: str | None, of_forecasts: Mapping[str, object]) -> tuple[str, .
     given = [name for name, value in of_forecasts.items() if value is not None]
     if task is None:
         return ("forecast",) if given else TASKS
-    if task not in TASKS:
-        raise ConfigurationError(f"--task is {' or '.join(TASKS)}, got {task!r}")
-    if task == "risk" and given:
-        raise ConfigurationError(f"{given[0]} is for the forecast federation; leave it or --task risk out")
-    return (task,)
+    named = {name.strip() for name in task.split(",")}
+    if not named <= set(TASKS):
+        raise ConfigurationError(f"--task takes {', '.join(TASKS)}, or several with commas; got {task!r}")
+    if "forecast" not in named and given:
+        raise ConfigurationError(f"{given[0]} is for the forecast federation; leave it or --task {task} out")
+    return tuple(name for name in TASKS if name in named)
 
 
 def _forecast_part(
@@ -111,11 +123,13 @@ def _forecast_part(
     from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
+    from ledgerfed.cli.demo_showcase import showcase
     from ledgerfed.evaluation.demo import demo_members, errors_of_nodes, mean_errors, next_rows
     from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.observer import Finality, observe
     from ledgerfed.runtime.chain.devnet import own_chain
     from ledgerfed.runtime.storage.audit_export import gas_by_round, read_history
+    from ledgerfed.runtime.storage.showcase import write_showcase
     from ledgerfed.store import open_store
     from ledgerfed.tasks.forecast.learner import first_fit
     from ledgerfed.tasks.forecast.simulation.plots import draw
@@ -145,6 +159,7 @@ def _forecast_part(
     errors = errors_of_nodes(members, model, chosen, own)
     forecasts = next_rows(panels, model, chosen.basis, {m.panel.name: m.family for m in members})
     draw(panels, forecasts).savefig(directory / PICTURE, dpi=110)
+    write_showcase(directory, showcase(chosen, members, forecasts))
     document = {
         "scenario": chosen.name,
         "contract": "0x" + history.federation.contract.hex(),
@@ -159,7 +174,7 @@ def _forecast_part(
         "verified": report.passed,
     }
     shown = _details(document, errors, report, chosen) if details or not report.passed else iter(())
-    return document, [*shown, *_lines(document, errors, forecasts, report, directory, chosen)]
+    return document, [*shown, *_lines(document, errors, forecasts, report, chosen)]
 
 
 @contextmanager
@@ -187,8 +202,8 @@ def _federation(
                 federation.run(number)
                 for manifest in federation.agents[0].manifests()[-1:]:
                     if manifest.round == number:  # neither aborted nor of a run before this one's
-                        for line in round_in_words(manifest, dict(enumerate(names))):
-                            say(f"round {number}: {line}")
+                        admitted = sum(verdict.admitted for verdict in manifest.verdicts)
+                        say(f"round {number}: {admitted} of {len(names)} updates admitted")
         yield federation
 
 
@@ -224,16 +239,16 @@ def _details(
     for entry in document["rounds"]:
         rejected = ", ".join(f"{r['node']} {r['reason']}" for r in entry["rejected"]) or "none"
         gas = ", ".join(f"{kind} {used:,}" for kind, used in entry["gas"].items())
-        yield f"round {entry['number']} {entry['phase']}: admitted {entry['admitted']}; not {rejected}"
+        yield f"round {entry['number']} {entry['phase']}: admitted {entry['admitted']}; rejected {rejected}"
         yield f"  model {entry['model_hash'][:18]}…  gas: {gas}"
     yield ""
-    yield f"errors on {scenario.tested}, 1 to {AHEAD} rows ahead, over those of the last season again"
-    yield f"{'node':>4} {'':16}{'family':14}" + "".join(f"{model:>13}" for model in models)
+    yield f"RMSE on {scenario.tested} at horizons 1 to {AHEAD}, relative to the seasonal naive baseline"
+    yield f"{'node':>4} {'':16}{'family':14}" + f"{'local':>13}{'federated':>13}"
     for index, (member, ratios) in enumerate(errors.items()):
-        hostile = f"  hostile: {member.attack}" if member.attack else ""
+        hostile = f"  Byzantine: {member.attack}" if member.attack else ""
         yield f"{index:>4} {member.panel.name:16}{member.family:14}" + _row(ratios, models) + hostile
     yield f"{'':>4} {'honest nodes':16}{'geom. mean':14}" + _row(document["errors"], models)
-    yield "a member's family makes its update and its local forecast (alone); together adds the global model"
+    yield "a member's family makes its update and its local forecast; the federated one adds the global model"
     yield "these are single measurements without confidence intervals; `ledgerfed evaluate` has those"
     values = "  ".join(f"{k}:{value:.2f}" for k, value in enumerate(document["reputations"]))
     yield f"reputations  {values}"
@@ -246,35 +261,40 @@ def _lines(
     errors: Errors,
     forecasts: tuple[Forecast, ...],
     report: AuditReport,
-    directory: Path,
     scenario: DemoScenario,
 ) -> Iterator[str]:
-    """Yield what a visitor came for: who was refused, the proof, what comes next, and what to do now."""
+    """Yield who was rejected, the forecasts and their errors, who could read what, and the audit."""
+    from ledgerfed.cli.demo_showcase import TITLES
+    from ledgerfed.evaluation.demo import AHEAD
+
     yield ""
-    hostile = [member.panel.name for member in errors if member.attack]
-    yield f"{' and '.join(hostile)} attacked on purpose, to show what happens:"
+    yield f"== Forecasting: {TITLES[scenario.name]} =="
+    byzantine = [f"{member.panel.name} ({member.attack})" for member in errors if member.attack]
+    yield f"{len(errors)} members; Byzantine on purpose: {' and '.join(byzantine)}"
     yield from refusals(report, [member.panel.name for member in errors])
     yield ""
-    yield f"what comes next: {scenario.basis.measured}, and a band for 80 % of cases"
+    yield f"{scenario.basis.measured} at horizon 1, with the 80 % prediction interval:"
     yield from aligned(_next(forecasts))
-    yield f"and the {len(forecasts[0].times)} rows after the last one, as a picture: {document['picture']}"
+    yield f"plot up to horizon {AHEAD}: {document['picture']}"
+    local, federated = (document["errors"][name] for name in ("alone", "together"))
+    yield (
+        "honest members' RMSE relative to the seasonal naive baseline: "
+        f"local {local:.3f}, federated {federated:.3f}"
+    )
     yield ""
-    yield proof(report)
-    yield f"  check it yourself    {program()} audit verify {document['bundle']}"
-    yield f"  ask for anything     {program()} serve --dir {directory}"
-    yield f"  every figure         {program()} demo --dir {directory} --details"
-    yield f"  your own table       {program()} simulate your-table.csv"
+    yield from readers("rows", OPEN_UPDATES)
+    yield proof(report, document["bundle"])
 
 
 def _next(forecasts: Sequence[Forecast]) -> dict[str, list[Any]]:
     """Return a table of the next row of each series."""
     times = [str(f.times[0]).removesuffix("T00:00:00") for f in forecasts]
     return {
-        "": [f.series for f in forecasts],
+        "member": [f.series for f in forecasts],
         "time": times,
         "forecast": [float(f.mean[0]) for f in forecasts],
-        "from": [float(f.bands[80][0][0]) for f in forecasts],
-        "to": [float(f.bands[80][1][0]) for f in forecasts],
+        "lower": [float(f.bands[80][0][0]) for f in forecasts],
+        "upper": [float(f.bands[80][1][0]) for f in forecasts],
     }
 
 

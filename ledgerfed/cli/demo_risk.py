@@ -12,7 +12,7 @@ from ledgerfed.audit.page import report_page
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import risk_text
-from ledgerfed.cli.demo_text import program, proof, refusals
+from ledgerfed.cli.demo_text import OPEN_UPDATES, proof, readers, refusals
 from ledgerfed.cli.demo_workspace import RISK_REPORT, discard
 from ledgerfed.datasets.liver import HORIZON
 from ledgerfed.evaluation.risk_demo import (
@@ -25,6 +25,7 @@ from ledgerfed.evaluation.risk_demo import (
 )
 from ledgerfed.runtime.storage.audit_export import read_directory
 from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.showcase import Showcase, write_showcase
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 
 BUNDLE: Final = Path("bundles", "risk.zip")
 TOP: Final = 3
+TITLE: Final = "Two-year risk in liver disease"
 
 
 def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, Any], list[str]]:
@@ -40,6 +42,7 @@ def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, A
     demo, report = _finished(directory, seed) or _played(directory, seed)
     federation, compared, risks = demo.federation, demo.compared(), risk_text.ranked(demo.at_enrolment())
     (directory / RISK_REPORT).write_text(report_page(report, federation.members), "utf-8")
+    write_showcase(directory, Showcase(TITLE, f"{_patients(demo)}. {FLIPPER} is Byzantine on purpose."))
     document = {
         "members": list(federation.members),
         "hostile": [FLIPPER],
@@ -58,7 +61,10 @@ def risk_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, A
         *_story(demo, report, converged=bool(document["converged"])),
         *_gain(demo, compared),
         *_highest(risks),
-        *_next_steps(directory, report),
+        "",
+        *readers("patients", OPEN_UPDATES),
+        proof(report, directory / BUNDLE),
+        f"its report: {directory / RISK_REPORT}",
     ]
     return document, lines
 
@@ -92,22 +98,30 @@ def _verified(directory: Path) -> AuditReport:
 
 def _details(demo: RiskDemo, compared: pd.DataFrame, report: AuditReport) -> Iterator[str]:
     """Yield the rounds, every honest clinic's measures, and each step of the audit."""
-    for table in (demo.federation.rounds().drop(columns=["refused", "model"]), compared):
+    for table in (demo.federation.rounds()[["round", "admitted", "step", "converged"]], compared):
         yield ""
         yield from risk_text.table_lines(table)
     yield ""
     yield from report.lines()
 
 
+def _patients(demo: RiskDemo) -> str:
+    clinics = len(demo.federation.members)
+    return (
+        f"{demo.patients} patients of a Mayo Clinic trial, assigned at random to {clinics} simulated clinics"
+    )
+
+
 def _story(demo: RiskDemo, report: AuditReport, *, converged: bool) -> Iterator[str]:
-    members, patients = demo.federation.members, demo.patients
+    members = demo.federation.members
     yield ""
-    yield f"risk prediction: death or a liver transplant within {HORIZON} days of a visit"
-    yield f"{patients} patients of a Mayo Clinic trial, dealt out at random to {len(members)} made-up clinics"
+    yield f"== Risk prediction: {TITLE} =="
+    yield f"outcome: death or a liver transplant within {HORIZON} days of a visit"
+    yield _patients(demo)
     yield f"modalities: {', '.join(demo.federation.basis.modalities)}; {WITHOUT_LABS} has no labs"
-    yield f"{FLIPPER} flipped its labels on purpose, to show what happens:"
+    yield f"Byzantine on purpose: {FLIPPER} (label flipping)"
     if missed := [str(entry.number) for entry in report.rounds if members.index(FLIPPER) in entry.admitted]:
-        yield f"{FLIPPER} passed the gates in round {', '.join(missed)}"
+        yield f"{FLIPPER} was admitted in round {', '.join(missed)}"
     yield from refusals(report, members)
     yield f"the fit {'converged' if converged else 'has not converged'} in {len(report.rounds)} rounds"
 
@@ -130,12 +144,3 @@ def _highest(risks: pd.DataFrame) -> Iterator[str]:
     yield "the held-out patients with the highest risks at enrolment:"
     yield from risk_text.risk_lines(shown.rename(columns={"unique_id": "patient", "y": "event"}), 95, TOP)
     yield risk_text.NO_DEVICE
-
-
-def _next_steps(directory: Path, report: AuditReport) -> Iterator[str]:
-    yield ""
-    yield proof(report)
-    yield f"  check it yourself    {program()} audit verify {directory / BUNDLE}"
-    yield f"  read its report      {directory / RISK_REPORT}"
-    yield f"  see the dashboard    {program()} serve --dir {directory}"
-    yield f"  your own tables      {program()} simulate outcomes.csv --task risk --modality labs=labs.csv"

@@ -8,18 +8,21 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.runtime.storage.directory import EARLIER, SEED_FILE
+from ledgerfed.runtime.storage.showcase import SHOWCASE
 
 PICTURE: Final = "forecasts.png"
 RISK: Final = "risk"
 """The workspace of the risk federation, inside that of the forecasts."""
 RISK_REPORT: Final = "risk-report.html"
+STATISTICS, COX = "statistics", "cox"
+"""The folder of the study, and in it the workspace of its one analysis."""
 OWN: Final = {
     *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
-    *(PICTURE, RISK, RISK_REPORT, SEED_FILE),
+    *(PICTURE, RISK, RISK_REPORT, SEED_FILE, SHOWCASE, STATISTICS, COX, "shares"),
     *(EARLIER, "names.json"),  # of earlier versions
 }
 """What a demonstration leaves in its workspace, besides the files of the database."""
-_OWN_BEGINNINGS: Final = ("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock")
+_OWN_BEGINNINGS: Final = ("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock", f".{SHOWCASE}")
 
 
 def claim(directory: Path, seed: str, *, fresh: bool) -> None:
@@ -60,6 +63,5 @@ def _foreign(workspace: Path) -> list[Path]:
     if not workspace.is_dir():
         return [workspace] if workspace.exists() else []
     others = (entry for entry in sorted(workspace.iterdir()) if entry.name not in {*OWN, MARKER})
-    return [entry for entry in others if not entry.name.startswith(_OWN_BEGINNINGS)] + _foreign(
-        workspace / RISK
-    )
+    inside = (entry for name in (RISK, STATISTICS, COX) for entry in _foreign(workspace / name))
+    return [*(entry for entry in others if not entry.name.startswith(_OWN_BEGINNINGS)), *inside]

@@ -22,6 +22,7 @@ CLINICS, PARTS = 6, 9
 WITHOUT_LABS, FLIPPER = "clinic-5", "clinic-6"
 ENCODERS: Final = {"labs": {"statistics": ["last", "first"]}, "signs": {"statistics": ["last"]}}
 """Visits are about a year apart, so the newest value and that at enrolment describe a history."""
+OUTCOME: Final = "death or transplant within two years"
 MEASURES: Final = ("auroc", "auprc", "log_loss")
 
 
@@ -42,13 +43,14 @@ class RiskDemo:
         """Return the global model's risks of the held-out patients at their first visit, with outcomes."""
         first = self.held_out[self.held_out["ds"] == 0]
         risks = self.federation.predict(first[["unique_id", "ds"]])
-        risks.insert(2, "y", first["y"].to_numpy())
+        risks.insert(2, "y", first[OUTCOME].to_numpy())
         return risks
 
 
 def train_clinics(seed: int, workspace: Path | None, on_progress: Callable[[str], None]) -> RiskDemo:
     """Return the federation after its rounds, which run on a chain in the `workspace` if there is one."""
     outcomes, modalities = load_liver(PARTS, seed)
+    outcomes = outcomes.rename(columns={"y": OUTCOME})
     members = outcomes["clinic"].isin(outcomes["clinic"].unique()[:CLINICS])
     untested = outcomes.loc[outcomes["clinic"] == WITHOUT_LABS, "unique_id"]
     modalities["labs"] = modalities["labs"][~modalities["labs"]["unique_id"].isin(untested)]
@@ -56,6 +58,7 @@ def train_clinics(seed: int, workspace: Path | None, on_progress: Callable[[str]
         outcomes[members],
         modalities,
         "clinic",
+        outcome=OUTCOME,
         encoders=ENCODERS,
         attacks={FLIPPER: "flip"},
         workspace=workspace,

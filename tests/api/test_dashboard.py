@@ -94,8 +94,8 @@ def test_the_error_of_a_day_pools_all_forecasts_that_were_made_for_it(member):
     chart = charts(member.home.get("/forecasts").text)["errors"]
     both = ((10**2 + 20**2) / 2) ** 0.5
     assert chart["labels"] == ["2026-03-17", "2026-03-18", "2026-03-19"]
-    assert curves(chart)["together"] == pytest.approx([10, both, both])
-    assert curves(chart)["alone"] == pytest.approx([20, 2 * both, 2 * both])
+    assert curves(chart)["federated"] == pytest.approx([10, both, both])
+    assert curves(chart)["local"] == pytest.approx([20, 2 * both, 2 * both])
 
 
 @pytest.mark.threat("D4")

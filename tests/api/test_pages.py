@@ -70,10 +70,10 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     assert "Round 5 is under way" in text
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
     assert "The newest shared model: round 4" in text
-    assert "1 update was refused" in text
-    assert "West <b>&</b> Co was refused: it sent a model that makes the others' predictions worse" in text
+    assert "1 update was rejected" in text
+    assert "West <b>&</b> Co was rejected: it sent a model that makes the others' predictions worse" in text
     assert "North committed to an update that never arrived, as after a crash." in text
-    assert "North was refused" not in text
+    assert "North was rejected" not in text
 
 
 def test_the_overview_names_whose_part_of_the_round_has_come_to_the_node_here(served, show):

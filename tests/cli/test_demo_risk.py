@@ -47,7 +47,7 @@ def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demons
     assert Path(risk["bundle"]).read_bytes() == before
     assert "round 1" not in ended.err
     for said in (
-        "clinic-6 was refused in round 1, 2",
+        "clinic-6 was rejected in rounds 1, 2",
         f"the fit converged in {len(risk['rounds'])} rounds",
         f"{len(risk['gain'])} of 5 clinics gain",
         f"{risk['risks']['risk'][0]:.1%}",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
+import re
 import shutil
 import socket
 import subprocess
@@ -12,6 +13,7 @@ import time
 import webbrowser
 from collections.abc import Iterator
 from contextlib import contextmanager
+from html import unescape
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -26,6 +28,7 @@ from support.waiting import PATIENCE, until
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import serve
+from ledgerfed.cli.demo_showcase import TITLES
 from ledgerfed.cli.progress import TerminalReporter
 
 Demonstration = tuple[Path, dict[str, Any]]
@@ -216,3 +219,15 @@ def test_an_empty_postgresql_index_fills_itself_from_the_chain(
             last = document["rounds"][-1]
             path = f"/federations/{document['contract']}/rounds/{last['number']}"
             until(lambda: client.get(path).json().get("round", {}).get("model") == last["model_hash"])
+
+
+def test_the_overview_of_the_demonstration_draws_the_forecasts_that_it_printed(
+    demonstration: Demonstration, client: httpx.Client
+) -> None:
+    page = client.get(client.base_url.copy_with(path="/")).text
+    drawn = [json.loads(unescape(one)) for one in re.findall(r'id="forecast-\d+"[^>]*chart="([^"]*)"', page)]
+    for chart, (station, printed) in zip(drawn, demonstration[1]["forecasts"].items(), strict=True):
+        (federated,) = (curve["values"] for curve in chart["curves"] if curve["name"] == "federated")
+        assert chart["title"].startswith(station)
+        assert federated[-len(printed) :] == pytest.approx(printed, rel=1e-5)
+    assert f"<h1>{TITLES['transit']}</h1>" in page

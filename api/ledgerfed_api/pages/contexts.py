@@ -324,7 +324,7 @@ class Page:
         faults = self.view.state.disputes
         proven = f" {len(faults)} breaches of the protocol were proven so far." if faults else ""
         refused = len(last["refused"])
-        without = f" {refused} update{' was' if refused == 1 else 's were'} refused." if refused else ""
+        without = f" {refused} update{' was' if refused == 1 else 's were'} rejected." if refused else ""
         newest = "secure sum" if self.view.is_hidden else model
         return f"It works: the newest {newest} came {last['ago']}.{without}{proven}", True
 

@@ -124,7 +124,7 @@ def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency:
     ahead = {column: [*[None] * len(past), *table[column]] for column in table.select_dtypes("number")}
     curves = [
         Curve("observed", "past", [*past, *[None] * len(times)]),
-        Curve("alone", "alone", ahead[ALONE]),
+        Curve("local", "alone", ahead[ALONE]),
         Curve("forecast", "together", ahead[MODEL]),
     ]
     ends = {level: band(level) for level in LEVELS if band(level)[0] in ahead}
@@ -148,9 +148,9 @@ def error_chart(errors: pd.DataFrame, zones: Set[Zone | None], frequency: Freque
     zone = next(iter(zones)) if len(zones) == 1 else None
     dates = _dates(times if zone is None else zone.walls(times), frequency)
     kinds = (
-        ("last season again", "naive", NAIVE),
-        ("alone", "alone", ALONE),
-        ("together", "together", MODEL),
+        ("seasonal naive", "naive", NAIVE),
+        ("local", "alone", ALONE),
+        ("federated", "together", MODEL),
     )
     curves = [Curve(name, kind, newest[column].tolist()) for name, kind, column in kinds]
     return figure("errors", "Error of the forecasts for each time", _axis(times, dates), curves)

@@ -25,6 +25,7 @@ from ledgerfed_api.access import STUDY_PREFIX, base_of, is_at_home, may_read, ro
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
+from ledgerfed_api.pages.showcase import showcase_of
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
 from ledgerfed_api.study_directory import page_of
 from ledgerfed_api.view import Desk
@@ -86,6 +87,8 @@ def rendered(
     }
     if is_study(directory):  # this site's name for it may have a suffix
         around |= {"federation": study_name(directory), "study_option": f" --study {study_name(directory)}"}
+    if frame["contract"] and template != "problem.html":  # which tells of a damaged showcase
+        around |= showcase_of(directory, with_forecasts=template == "overview.html")
     body = _templates().get_template(template).render({**frame, **around, **context}).encode()
     return _small(request, body, "text/html")
 

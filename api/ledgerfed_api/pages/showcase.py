@@ -1,0 +1,44 @@
+"""The demo's title and forecasts on its overview.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from ledgerfed.display.numbers import readable
+from ledgerfed.runtime.storage.showcase import ShownForecast, read_showcase
+from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
+
+
+def showcase_of(directory: Path, *, with_forecasts: bool) -> dict[str, Any]:
+    """Return the values that a demo's workspace adds to a page; its title replaces the federation's name."""
+    showcase = read_showcase(directory)
+    if showcase is None:
+        return {"about": "", "shown_forecasts": []}
+    forecasts = showcase.forecasts if with_forecasts else ()
+    shown = [_shown(index, forecast) for index, forecast in enumerate(forecasts)]
+    return {"federation": showcase.title, "about": showcase.about, "shown_forecasts": shown}
+
+
+def _shown(index: int, forecast: ShownForecast) -> dict[str, Any]:
+    times = np.array(forecast.times, "datetime64[s]")
+    dates = [str(time).removesuffix("T00:00:00").replace("T", " ") for time in times]
+    past = [None] * len(forecast.observed)
+    curves = [
+        Curve("observed", "past", [*forecast.observed, *[None] * len(forecast.federated)]),
+        Curve("local", "alone", [*past, *forecast.local]),
+        Curve("federated", "together", [*past, *forecast.federated]),
+    ]
+    interval = Band("80 % prediction interval", [*past, *forecast.low], [*past, *forecast.high])
+    title = f"{forecast.member}: forecasts up to horizon {len(forecast.federated)}"
+    return {
+        "member": forecast.member,
+        "time": dates[len(past)],
+        "first": [readable(values[0]) for values in (forecast.federated, forecast.low, forecast.high)],
+        "chart": figure(f"forecast-{index}", title, Axis(forecast.times, dates), curves, [interval]),
+    }

@@ -1,0 +1,66 @@
+"""The study of `ledgerfed demo`: a Cox model under secure aggregation, read from its verified bundle.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Final
+
+from ledgerfed.audit.bundle import write_bundle
+from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.audit.verify import verify_bundle
+from ledgerfed.cli.demo_text import SECURE_AGGREGATION, proof, readers
+from ledgerfed.cli.demo_workspace import COX, discard
+from ledgerfed.cli.output import say
+from ledgerfed.evaluation.statistics_demo import CLINICS, fit_cox
+from ledgerfed.measures.study_text import summary_lines
+from ledgerfed.runtime.storage.audit_export import read_directory
+from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.showcase import SHOWCASE, Showcase, write_showcase
+
+BUNDLE: Final = Path("bundles", "cox.zip")
+TITLE: Final = "Transplant-free survival in liver disease"
+ABOUT: Final = f"The patients of a Mayo Clinic trial, assigned at random to {CLINICS} simulated clinics"
+
+
+def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[str, Any], list[str]]:
+    """Run the study in `directory`, unless it has ended there, and return its JSON keys and its lines."""
+    workspace = directory / COX
+    bundle = workspace / BUNDLE
+    if not (workspace / SHOWCASE).exists() or not bundle.exists():
+        _play(directory, seed)
+    file = require_founded(workspace)
+    report = verify_bundle(bundle, TrustInputs(file.genesis_transcript))
+    name, study = file.names.__getitem__, report.study
+    document = {
+        "members": list(file.names),
+        "rounds": [entry.document() for entry in report.rounds],
+        "results": [] if study is None else study.document(name)["results"],
+        "bundle": str(bundle),
+        "verified": report.passed,
+    }
+    tables = () if study is None else study.tables(name).values()
+    lines = [
+        *(("", *report.lines()) if details or not report.passed else ()),
+        "",
+        f"== Statistics under secure aggregation: {TITLE} ==",
+        ABOUT,
+        *(line for table in tables for line in summary_lines(table)),
+        "",
+        *readers("patients", SECURE_AGGREGATION),
+        proof(report, bundle),
+    ]
+    return document, lines
+
+
+def _play(directory: Path, seed: int) -> None:
+    """Run all sums on a new chain, in place of an interrupted run; the showcase marks their end."""
+    workspace = directory / COX
+    discard(directory)
+    say("statistics study: fitting a Cox model under secure aggregation")
+    fit_cox(seed, directory)
+    (workspace / BUNDLE).parent.mkdir(exist_ok=True)
+    write_bundle(read_directory(workspace, None), workspace / BUNDLE)
+    write_showcase(workspace, Showcase(TITLE, f"{ABOUT}."))
