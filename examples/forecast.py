@@ -22,6 +22,7 @@ print(forecasts[forecasts["unique_id"] == "Addison"].to_string(index=False, floa
 
 print("\nErrors of the seasonal naive baseline, the local (alone) and the federated (together) forecast:")
 print(fed.compare().round(2).to_string(index=False))
+print("The gain is in per cent. Where its interval includes 0, the data shows no difference.")
 
 verdicts = fed.verdicts()
 print("\nThe committee's verdicts on each member's updates:")

@@ -49,9 +49,23 @@ class Client:
         return float(loss), len(y), {"accuracy": float(np.mean((logits > 0) == y))}
 
 
-clients = {name: Client(seed) for seed, name in enumerate(["north", "south", "east", "west", "hill"])}
+class SignFlipper(Client):
+    """A Byzantine member, which sends the opposite of its update."""
 
-fed = lf.simulate_network(clients, rounds=10, byzantine={"west": "sign flip"})
+    def fit(self, parameters, config):
+        trained, examples, metrics = super().fit(parameters, config)
+        return [2 * old - new for old, new in zip(parameters, trained, strict=True)], examples, metrics
+
+
+clients = {
+    "north": Client(1),
+    "south": Client(2),
+    "east": Client(3),
+    "hill": Client(4),
+    "west": SignFlipper(5),
+}
+
+fed = lf.simulate_network(clients, rounds=10)
 
 print("The global model on each member's held-out points:")
 print(fed.evaluate().round(3).to_string(index=False))

@@ -8,10 +8,14 @@ import ledgerfed as lf
 
 outcomes, modalities = lf.load_liver()  # an outcome for each visit; the tables labs, signs and patients
 
+# It warns that it masks values which few of a clinic's cases have; fed.notes lists all such changes.
 fed = lf.simulate_risk(outcomes, modalities=modalities, member_col="clinic")
 
-print("Odds ratios, with confidence intervals:")
-print(fed.coefficients().round(2).to_string(index=False))
+strongest = fed.coefficients().nlargest(5, "odds_ratio")
+print("The five largest odds ratios, for a rise of the feature by `per`, with confidence intervals:")
+print(
+    strongest[["modality", "feature", "per", "odds_ratio", "lower", "upper"]].round(2).to_string(index=False)
+)
 
 visits = outcomes.loc[outcomes["unique_id"] == "P004", ["unique_id", "ds", "clinic"]]
 risks = fed.predict(visits)

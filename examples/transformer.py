@@ -15,7 +15,7 @@ df = pd.concat(
     for station in lf.load_transit()[:4]
 )
 
-fed = lf.simulate(df, h=7, client="transformer", rounds=5)  # 20 by default, which takes longer
+fed = lf.simulate(df, h=7, client="transformer")  # 20 rounds
 
 forecasts = fed.forecast(level=[80])
 print("Addison's forecast, with its 80 % prediction interval:")
