@@ -1,10 +1,9 @@
-"""Put what `ledgerfed evaluate` found into README.md and docs/measurements/forecasts.md.
+"""Put what `ledgerfed evaluate` found into docs/measurements/forecasts.md.
 
     LEDGERFED_PRETRAINED= ledgerfed evaluate --dir docs/evaluation
     python -m studies.results_page
 
-Run it in the top folder of a clone. Both pages get the four measures, and docs/measurements/forecasts.md
-every rival too.
+Run it in the top folder of a clone.
 """
 
 from __future__ import annotations
@@ -27,19 +26,14 @@ MEASURES: Final = ("<!-- measures: python -m studies.results_page -->", "<!-- /m
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Replace the tables between their marks, and return the exit code; on an error no page is changed."""
+    """Replace the tables between their marks, and return the exit code; on an error the page stays."""
     parser = argparse.ArgumentParser(prog="python -m studies.results_page", description=__doc__)
     parser.add_argument("results", nargs="?", type=Path, default=Path("docs/evaluation/results.json"))
-    results, pages = (
-        parser.parse_args(arguments).results,
-        (Path("README.md"), Path("docs/measurements/forecasts.md")),
-    )
+    results, path = parser.parse_args(arguments).results, Path("docs/measurements/forecasts.md")
     try:
         four = list(table(read_results(results, frozenset({"measures"}))["measures"]))
-        readme, page = (replace_table(path.read_text("utf-8"), four, *MEASURES) for path in pages)
-        page = replace_table(page, list(tables(read_series(results))), BEGIN, END)
-        for path, text in zip(pages, (readme, page), strict=True):
-            path.write_text(text, "utf-8")
+        page = replace_table(path.read_text("utf-8"), four, *MEASURES)
+        path.write_text(replace_table(page, list(tables(read_series(results))), BEGIN, END), "utf-8")
     except (LedgerFedError, OSError) as error:
         sys.stderr.write(f"{error}\n")
         return 1

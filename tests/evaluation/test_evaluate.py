@@ -84,7 +84,6 @@ def test_other_code_or_an_own_model_repeats_ledgerfed_s_part_but_not_the_rivals(
 
 def test_the_pages_show_the_tables_of_the_committed_results() -> None:
     committed = json.loads((DOCS / "evaluation" / "results.json").read_text("utf-8"))
-    both = "\n".join(tables(committed["series"]))
-    assert both in (DOCS / "measurements" / "forecasts.md").read_text("utf-8")
-    for page in (DOCS / "measurements" / "forecasts.md", DOCS.parent / "README.md"):
-        assert "\n".join(four_measures.table(committed["measures"])) in page.read_text("utf-8")
+    page = (DOCS / "measurements" / "forecasts.md").read_text("utf-8")
+    assert "\n".join(tables(committed["series"])) in page
+    assert "\n".join(four_measures.table(committed["measures"])) in page

@@ -142,10 +142,11 @@ def test_a_column_that_the_federation_never_learnt_is_named_when_it_comes_late(a
         attacked.forecast(X_df=days)
 
 
-def test_the_example_on_the_first_page_runs_as_printed(tmp_path, monkeypatch):
-    page = (Path(__file__).parents[2] / "README.md").read_text("utf-8")
-    risk, *_, example = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    assert "simulate_risk" in risk  # tests/simulation/test_risk.py runs it
+def test_the_first_example_of_the_python_page_runs_as_printed(tmp_path, monkeypatch):
+    page = (Path(__file__).parents[2] / "docs" / "reference" / "python.md").read_text("utf-8")
+    example = next(
+        code for code in re.findall(r"```python\n(.*?)```", page, re.DOTALL) if "demand.csv" in code
+    )
     daily(100).to_csv(tmp_path / "demand.csv", index=False)
     monkeypatch.chdir(tmp_path)
     exec(example, {})
