@@ -27,14 +27,16 @@ pytestmark = pytest.mark.integration
 
 
 class Consortium:
-    """Four members; only 0 listens, so it routes everything. `recorded` has all that it gets and sends."""
+    """Only member 0 listens, so it routes everything. `recorded` has all that it gets and sends."""
 
-    def __init__(self, stack: ExitStack) -> None:
-        self.town = town = Town(4, {0})
-        behind = reserved_port()
-        self.recorded = stack.enter_context(RecordedLink(int(town.peers[0].url.rpartition(":")[2]), behind))
+    def __init__(self, stack: ExitStack, size: int = 4, *, is_recorded: bool = True) -> None:
+        self.town = town = Town(size, {0})
+        behind = port = int(town.peers[0].url.rpartition(":")[2])
+        if is_recorded:
+            behind = reserved_port()
+            self.recorded = stack.enter_context(RecordedLink(port, behind))
         stack.callback(town.close)
-        self.nodes = [town.start(0, bind=f"127.0.0.1:{behind}"), *map(town.start, (1, 2, 3))]
+        self.nodes = [town.start(0, bind=f"127.0.0.1:{behind}"), *map(town.start, range(1, size))]
         town.await_all()
         self.keys = [StudyKeys(node, KEYS[index]) for index, node in enumerate(self.nodes)]
 
@@ -58,6 +60,13 @@ class Consortium:
 def consortium():
     with ExitStack() as stack:
         yield Consortium(stack)
+
+
+@pytest.fixture
+def pair():
+    """Two members without the recorder, whose Python threads can pause long enough to look like a stall."""
+    with ExitStack() as stack:
+        yield Consortium(stack, 2, is_recorded=False)
 
 
 def test_members_talk_under_the_indices_of_their_study(consortium) -> None:
@@ -141,8 +150,8 @@ def test_a_removed_member_reads_nothing_that_is_sent_afterwards(consortium, wher
         consortium.nodes[1].set_members(consortium.town.peers)
 
 
-def test_the_largest_message_fits(consortium) -> None:
-    first, second = consortium.study(0, 1)
+def test_the_largest_message_fits(pair) -> None:
+    first, second = pair.study(0, 1)
     large = bytes(MAX_MESSAGE_BYTES)
     first.publish("leaves", 0, large)
     assert heard(second, 1)[0].data == large
