@@ -44,7 +44,7 @@ def checked_horizon(steps: object, series: int = 1) -> int:
     """Return how many rows of so many series to forecast; InvalidValueError: no such number, or too many."""
     rows = checked_count("the horizon, the number of rows to forecast,", steps)
     require_at_most("the horizon is {} rows", rows, MOST_HORIZON, "ask for fewer, or sum to longer periods")
-    what = f"{series:,} series, {rows:,} rows ahead, make {{}} forecasts"
+    what = f"{series:,} series, up to horizon {rows:,}, make {{}} forecasts"
     require_at_most(what, series * rows, MOST_FORECASTS, "choose a shorter horizon, or fewer series")
     return rows
 

@@ -33,11 +33,11 @@ VERIFIED_IN_DESCENT: Final = (
     "the test is limited by the bound, but neither noticed nor named."
 )
 REPUTATION_IN_DESCENT: Final = (
-    "Being in a sum raises reputation. An update that is withheld or refused lowers it, and so does a "
+    "Being in a sum raises reputation. An update that is withheld or rejected lowers it, and so does a "
     "rejection by the test of directions. It gives no weight in a sum."
 )
 RELIABILITY: Final = (
-    "Reputation means reliability. Being in a sum raises it, and an update that is withheld or refused "
+    "Reputation means reliability. Being in a sum raises it, and an update that is withheld or rejected "
     "lowers it. It says nothing about a member's data, and gives no weight in a sum."
 )
 NO_NOISE: Final = (
@@ -64,7 +64,7 @@ NOT_PROVED: Final = (
     "bounds and sums are proved, secrecy is not: the holders may have pooled their shares, or opened a sum "
     "that no certified round has; how many cases stand behind an update, only its member knows"
 )
-UNREVIEWED: Final = "the way in which secure sums combine their cryptography has had no outside review"
+UNREVIEWED: Final = "the cryptographic composition of secure aggregation has had no outside review"
 FaultKind = Literal["false proof", "false share", "two rosters"]
 _FAULTS: Final[dict[FaultKind, str]] = {
     "false proof": Reason.FALSE_PROOF.words,
@@ -116,7 +116,7 @@ class SumSummary:
     @property
     def words(self) -> str:
         """The sum in one line."""
-        what = "shared units from the sum" if self.of_units else "sum"
+        what = "standardisation from the sum" if self.of_units else "sum"
         parts = [
             *([] if self.descent is None else [self.descent.words]),
             f"{what} of batch {self.batch}" + f" with {self.cases} declared cases" * bool(self.cases),

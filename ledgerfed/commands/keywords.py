@@ -243,7 +243,7 @@ class ModelKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywor
     ]
     family: Annotated[str | None, _FAMILY]
     epsilon: Annotated[
-        float | None, Option("Risk: secure sums with this differential privacy for each patient.")
+        float | None, Option("Risk: secure aggregation with this differential privacy for each patient.")
     ]
 
 

@@ -197,7 +197,9 @@ def _described(asked: Asked, settings: Settings, least: int, notes: tuple[str, .
     if settings.privacy is not None:
         mode = f"updates are hidden ({SECURE_SUM}): members learn only sums. --privacy {OPEN} changes that"
     elif task.usual_privacy(hidden=True) == OPEN:
-        mode = f"updates are {OPEN}, as this task has no secure sums: the study's members read each one"
+        mode = (
+            f"updates are {OPEN}, as this task has no secure aggregation: the study's members read each one"
+        )
     else:
         mode = f"updates are {OPEN}, as you have asked: the study's members read each one"
     caveats = planned_caveats(

@@ -43,7 +43,7 @@ class Scheme:
     - check_form: the scheme's part of gate V4, if it has one; returns why a decoded update is refused.
     - examine: returns a candidate that passed V4 with what the later gates measure it by.
     - open: the later gates and the decision. Both are None if open updates are entries, which are added up.
-    - summed: chooses the rules of the next secure sum; None if the scheme has no secure sums.
+    - summed: chooses the rules of the next secure sum; None if the scheme has no secure aggregation.
     - shards: None if payloads and models hold all their values.
     - has_drift: open updates may report a drift, which the manifest counts.
     - is_retired: its rounds are replayed, but today's nodes send no such updates.
@@ -108,10 +108,12 @@ def open_rules(config: FederationConfig) -> OpenRules:
 
 
 def sum_rules(before: BatchStart) -> SumRules:
-    """Return the rules of the batch that follows; InvalidValueError: the scheme has no secure sums."""
+    """Return the rules of the batch that follows; InvalidValueError: the scheme has no secure aggregation."""
     summed = scheme_of(before.config).summed
     if summed is None:
-        raise InvalidValueError(f"the scheme {before.config.exchange} has no secure sums; use open updates")
+        raise InvalidValueError(
+            f"the scheme {before.config.exchange} has no secure aggregation; use open updates"
+        )
     return summed(before)
 
 

@@ -41,8 +41,8 @@ def shortfalls(panel: Panel, basis: Basis, ahead: Times) -> Iterator[str]:
                 continue
             first = panel.frequency.label(missing[0])
             yield (
-                f"{name!r} is not known for {missing.size} of {len(ahead)} rows ahead, the first is {first}; "
-                "its usual value stands in. Fill it in, in rows with an empty target"
+                f"{name!r} is not known for {missing.size} of {len(ahead)} future rows, the first is "
+                f"{first}; its usual value stands in. Fill it in, in rows with an empty target"
             )
 
 

@@ -232,9 +232,10 @@ def accuracy_in_words(found: pd.DataFrame) -> str:
     change = 1 - total[MODEL] / total[NAIVE] if total[NAIVE] else 0.0
     smaller = "smaller" if change >= 0 else "larger"
     return (
-        f"{total['forecasts']:.0f} forecast values, {ahead.min()} to {ahead.max()} rows ahead, were made "
-        f"before the truth was known. Their errors were {abs(change):.0%} {smaller} than those of repeating "
-        f"the last season, and {total['inside-80']:.0%} of the values lay inside the 80 % band."
+        f"{total['forecasts']:.0f} forecast values, at horizons {ahead.min()} to {ahead.max()}, were made "
+        f"before the truth was known. Their errors were {abs(change):.0%} {smaller} than those of the "
+        f"seasonal naive forecast, and {total['inside-80']:.0%} of the values lay inside the 80 % prediction "
+        "interval."
     )
 
 

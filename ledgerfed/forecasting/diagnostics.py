@@ -54,8 +54,8 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
     yield from _closed_last_year(panel, ahead)
     if found.bands and found.measured < steps:
         yield (
-            f"too few rows to measure errors more than {found.measured} rows ahead; from there on the width "
-            "of the bands is extrapolated, and may be too little"
+            f"too few rows to measure errors beyond horizon {found.measured}; from there on the width "
+            "of the prediction intervals is extrapolated, and may be too little"
         )
 
 

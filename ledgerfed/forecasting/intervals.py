@@ -85,7 +85,9 @@ def half_widths(errors: Floats, level: float) -> Floats:
         InvalidValueError: a horizon has no known error.
     """
     if np.isnan(errors).all(axis=1).any():
-        raise InvalidValueError("a band needs errors of earlier forecasts; the series is too short for them")
+        raise InvalidValueError(
+            "a prediction interval needs errors of earlier forecasts; the series is too short for them"
+        )
     lately, widths = _lately(np.abs(errors[0])), []
     for ahead, missed in enumerate(errors, start=1):
         expected = 1 + MEMORY**ahead * (lately - 1)

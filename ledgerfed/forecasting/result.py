@@ -107,7 +107,7 @@ class Forecasts:
         first = self.found[0]
         if len(self.found) == 1:
             return f"{first.mean[0]:.4g} for {first.label(first.times[0])}"
-        return f"{len(self.found)} series, {max(len(f.times) for f in self.found)} rows ahead each"
+        return f"{len(self.found)} series, up to horizon {max(len(f.times) for f in self.found)}"
 
 
 def in_words(time: np.datetime64) -> str:

@@ -101,7 +101,8 @@ def _left_out(found: Defences, name: Name) -> Iterator[str]:
             f"{len(short)} of {len(members)} members sent nothing, as an update needs {least} events and as "
             f"many non-events (min_events) from {found.basis.min_units} patients or machines: "
             f"{_few(each, most=3)}. This selects on the outcome: {_rate(short)} of their "
-            f"{_cases(short):,} cases have the event, and {_rate(others)} of the others; secure sums take all"
+            f"{_cases(short):,} cases have the event, and {_rate(others)} of the others; secure "
+            "aggregation takes all"
         )
     if silent := [m for m in members if why.SENT_NOTHING in m.reasons]:
         line = f"{len(silent)} of {len(members)} members sent nothing: {_members(silent, name)}"
@@ -115,7 +116,7 @@ def _left_out(found: Defences, name: Name) -> Iterator[str]:
     told_elsewhere = Reason.ADMITTED, Reason.ABSENT, Reason.EXCLUDED
     refused = (v for v in found.manifest.verdicts if v.reason not in told_elsewhere)
     if said := _few([f"{name(verdict.index)} {verdict.reason.words}" for verdict in refused], "; "):
-        yield f"refused in round {found.manifest.round}, and without weight: {said}"
+        yield f"rejected in round {found.manifest.round}, and without weight: {said}"
     if rare := [m for m in members if why.RARE_VALUES in m.reasons]:
         yield (
             f"{sum((m.cases or 0) - (m.sent or 0) for m in rare):,} cases of {_count(len(rare), 'member')} "
@@ -147,7 +148,7 @@ def _in_descent(found: Defences, name: Name) -> Iterator[str]:
     if larger := [m for m in found.members if why.SIZE_CAP in m.reasons]:
         sent, counted = sum(m.sent or 0 for m in found.members), found.counted or 0
         line = (
-            f"a member above the usual size counts for less, so the {sent:,} cases in the secure sums count "
+            f"a member above the usual size counts for less, so the {sent:,} cases in the hidden sums count "
             f"for {counted:,.0f} ({counted / sent:.0%}): {_lightest(larger, name, lambda m: m.sent)}"
         )
         yield Grave(line) if counted < MOSTLY * sent else line
@@ -169,7 +170,7 @@ def _in_sums(found: Defences, name: Name) -> Iterator[str]:
         return
     known = [m for m in found.members if m.cases and m.counted]
     given, of = (_cases(known), "cases") if known else (found.fit.cases, "cases that members declare")
-    line = f"in the secure sums, the {given:,} {of} count for {counted:,.0f} ({counted / max(1, given):.0%})"
+    line = f"in the hidden sums, the {given:,} {of} count for {counted:,.0f} ({counted / max(1, given):.0%})"
     if lighter := [m for m in known if m.reasons]:
         line += f", and odds ratios are approximate: {_lightest(lighter, name, lambda m: m.cases)}"
         yield Grave(line) if counted < MOSTLY * given else line

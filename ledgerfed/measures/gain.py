@@ -138,8 +138,8 @@ class Gain:
     def of_joining(self, measure: str = "errors are") -> str:
         """Return in words what this gain of the federation over a member alone shows."""
         if not self.shown():
-            return f"no difference between together and alone is shown ({self.interval()})"
-        return f"{measure} {self.size()} together than alone ({self.interval()})"
+            return f"no difference between the federated and the local model is shown ({self.interval()})"
+        return f"{measure} {self.size()} with the federated model than with the local one ({self.interval()})"
 
 
 def gain_over_time(members: Sequence[Losses], method: str, other: str, h: int) -> Gain:

@@ -55,13 +55,13 @@ class DoorNotice:
         try:
             door, rows = document["door"], document["expected"].items()
             if door != "" and not (door.startswith(("https://", "wss://")) and len(door) <= MAX_URL + 80):
-                raise ValueError(f"{door!r:.100} is no URL of a door")
+                raise ValueError(f"{door!r:.100} is no URL of a join endpoint")
             expected = {
                 name: Expected(from_hex("a token's hash", hashed, 32), _address(old))
                 for name, (hashed, old) in rows
             }
         except (ValueError, KeyError, TypeError, AttributeError) as error:
-            raise InvalidValueError(f"this is no notice of a door: {error!r:.200}") from error
+            raise InvalidValueError(f"this is no notice of a join endpoint: {error!r:.200}") from error
         return cls(door, expected)
 
     @classmethod
@@ -70,7 +70,7 @@ class DoorNotice:
         try:
             return cls.from_document(json.loads(data[:MAX_BYTES]))
         except (ValueError, RecursionError) as error:
-            raise InvalidValueError(f"this is no notice of a door: {error!s:.200}") from error
+            raise InvalidValueError(f"this is no notice of a join endpoint: {error!s:.200}") from error
 
 
 def read_notices(home: Path, members: Collection[bytes]) -> dict[bytes, DoorNotice]:

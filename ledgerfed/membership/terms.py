@@ -100,7 +100,7 @@ class MemberTerms(Record):
 def weakened(accepted: MemberTerms, now: MemberTerms) -> tuple[str, ...]:
     """Return in words each way in which `now` discloses more than `accepted`; none if it does not."""
     if accepted.readers and not now.readers:
-        return ("updates are no longer hidden in secure sums",)
+        return ("updates are no longer hidden by secure aggregation",)
     found = [
         f"{words} falls from {getattr(accepted, name)} to {getattr(now, name)}"
         for name, words in _FLOORS.items()

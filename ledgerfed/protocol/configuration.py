@@ -253,7 +253,7 @@ class FederationConfig(Document):
         require_range("min_updates", self.min_updates, 1, 1 << self.depth)
         if self.training is None and self.min_updates < self.aggregation.least_updates:
             raise InvalidValueError(
-                f"with {self.aggregation.hostile} hostile updates a round needs at least "
+                f"with {self.aggregation.hostile} Byzantine updates a round needs at least "
                 f"{self.aggregation.least_updates}, min_updates is {self.min_updates}"
             )
         if 4 * self.genesis_reputation.trainer.value <= ONE:
@@ -340,36 +340,38 @@ class FederationConfig(Document):
         holders = len(self.committee)
         if not self.is_unanimous:
             raise InvalidValueError(
-                f"secure sums need a committee of {FEWEST_TOLERANT} to {MOST_HOLDERS} members, got "
+                f"secure aggregation needs a committee of {FEWEST_TOLERANT} to {MOST_HOLDERS} members, got "
                 f"{holders}; a smaller one names rules {RULES_7.version}"
             )
         least = PAIR if self.roster else holders  # a fixed roster is summed whole; later holders have no rows
         if self.min_updates < least:
             raise InvalidValueError(
-                f"with {holders} holders, a secure sum needs {least} updates; min_updates is "
+                f"with {holders} holders, secure aggregation needs {least} updates; min_updates is "
                 f"{self.min_updates}"
             )
 
     def _require_holders(self) -> None:
         if self.exchange not in (Exchange.INFORMATION, Exchange.NEWTON, Exchange.SUM):
-            raise InvalidValueError(f"secure sums are for forecasts and risk models, not for {self.exchange}")
+            raise InvalidValueError(
+                f"secure aggregation is for forecasts and risk models, not for {self.exchange}"
+            )
         if self.has_descent:
             self._require_descent()
         if self.predecessor is not None:
             raise InvalidValueError(
-                "a federation with secure sums cannot continue another one: its members would send the same "
-                "values again; keep the federation that you have"
+                "a federation with secure aggregation cannot continue another one: its members would send "
+                "the same values again; keep the federation that you have"
             )
         if not FEWEST_HOLDERS <= len(self.committee) <= MOST_HOLDERS:
             raise InvalidValueError(
-                f"secure sums need a committee of {FEWEST_HOLDERS} to {MOST_HOLDERS} members, got "
+                f"secure aggregation needs a committee of {FEWEST_HOLDERS} to {MOST_HOLDERS} members, got "
                 f"{len(self.committee)}"
             )
         if len(self.committee) < FEWEST_TOLERANT:
             self._require_all_in_a_sum()
         if self.min_updates <= 2 * self.faults:
             raise InvalidValueError(
-                f"with a committee of {len(self.committee)}, a secure sum needs {2 * self.faults + 1} "
+                f"with a committee of {len(self.committee)}, secure aggregation needs {2 * self.faults + 1} "
                 f"updates, or {self.faults} members could read another's; min_updates is {self.min_updates}"
             )
 
@@ -577,7 +579,7 @@ class FederationConfig(Document):
         needs = (
             (named.get("exchange") == Exchange.SUM, "the scheme sum", RULES_7),
             (named.get("exchange") == Exchange.VECTOR, "a network", RULES_6),
-            (named.get("privacy") is not None, "secure sums", RULES_5),
+            (named.get("privacy") is not None, "secure aggregation", RULES_5),
             (of_risk, "Newton steps", RULES_4),
             (named.get("predecessor") is not None, "a predecessor", RULES_3),
         )

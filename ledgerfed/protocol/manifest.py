@@ -69,7 +69,7 @@ class Reason(StrEnum):
 _IN_WORDS = {
     Reason.ADMITTED: "takes part",
     Reason.ABSENT: "sent no update",
-    Reason.QUARANTINED: "is left out for now, after too many refused updates",
+    Reason.QUARANTINED: "is left out for now, after too many rejected updates",
     Reason.FAULT: "broke the protocol, and the ledger holds the proof",
     Reason.EQUIVOCATION: "committed to two different updates",
     Reason.WITHHELD: "committed to an update and never showed it",

@@ -59,7 +59,7 @@ class SecureSum(Record):
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         if self.noise is not None and self.shared_units:
-            raise InvalidValueError("the totals of shared units have no noise; with epsilon, open none")
+            raise InvalidValueError("the totals for standardisation have no noise; with epsilon, open none")
         if self.noise is not None and self.steps is not None:
             raise InvalidValueError("epsilon is spent on batches; with it, a fit has no steps of descent")
 

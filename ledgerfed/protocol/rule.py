@@ -53,7 +53,7 @@ NETWORK_RULES: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Aggregation(Record):
-    """The rule by which updates are weighed, and the number of hostile updates that it must tolerate.
+    """The rule by which updates are weighed, and the number of Byzantine updates that it must tolerate.
 
     `mixing`: every update is first averaged with its neighbours.
     """
@@ -63,7 +63,7 @@ class Aggregation(Record):
     mixing: bool = False
 
     def __post_init__(self) -> None:
-        require_range("the number of hostile updates", self.hostile, 0, 1 << 20)
+        require_range("the number of Byzantine updates", self.hostile, 0, 1 << 20)
         if not isinstance(self.rule, str) or not isinstance(self.mixing, bool):
             raise InvalidValueError(f"a rule is a name, and mixing true or false, got {self!r}")
 
@@ -93,7 +93,7 @@ class Aggregation(Record):
             )
         if self.mixing or self.hostile:
             raise InvalidValueError(
-                "a network's rule takes its number of hostile updates from each round, and does not mix; "
+                "a network's rule takes its number of Byzantine updates from each round, and does not mix; "
                 f"set hostile to 0 and mixing to false, not {self.hostile} and {str(self.mixing).lower()}"
             )
 
@@ -125,13 +125,13 @@ def require_bound(rule: Rule, n: int, hostile: int) -> None:
             updates.
     """
     if hostile < 0:
-        raise InvalidValueError(f"the number of hostile updates must not be negative, got {hostile}")
+        raise InvalidValueError(f"the number of Byzantine updates must not be negative, got {hostile}")
     if rule is Rule.MEAN and hostile:
         raise InvalidValueError(
-            f"the mean tolerates no hostile update, {hostile} were asked for; name another rule"
+            f"the mean tolerates no Byzantine update, {hostile} were asked for; name another rule"
         )
     least = least_updates(rule, hostile)
     if n < least:
         raise InvalidValueError(
-            f"{rule} with {hostile} hostile updates needs at least {least} in all, got {n}"
+            f"{rule} with {hostile} Byzantine updates needs at least {least} in all, got {n}"
         )

@@ -42,7 +42,7 @@ def told(
             of_committee = f"The committee's {'receipts' if planned else 'scores'} were fixed."
             return "The holders' receipts were fixed." if hidden else of_committee
         case "Certified":
-            result = "a secure sum" if hidden else "a sum" if planned else "a new shared model"
+            result = "a hidden sum" if hidden else "a sum" if planned else "a new global model"
             return f"Most of the committee signed the result: {result}."
         case "Aborted":
             if values["phase"] == Phase.OPEN:

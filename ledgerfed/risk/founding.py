@@ -209,7 +209,7 @@ def _columns(
         column = by_hand[feature.name]
         if column is None and not sources:
             raise InvalidValueError(
-                f"{feature.name!r} of {name!r} has no shared units: set publish_units = true to tell all "
+                f"{feature.name!r} of {name!r} has no standardisation: set publish_units = true to tell all "
                 "members your rounded means and spreads, or give a centre and a scale under `units`"
             )
         values = (

@@ -48,8 +48,8 @@ def totals_lacks(cohort: Cohort, start: SumStart) -> str | None:
     if free >= 2 * needed:
         return None
     return (
-        f"{counted(free, 'unit')} with outcomes that have been in no sum; the shared units take {needed} "
-        f"patients or machines, and the model {needed} others: this member sits out the sum of the units"
+        f"{counted(free, 'unit')} with outcomes that have been in no sum; standardisation takes {needed} "
+        f"patients or machines, and the model {needed} others: this member skips the sum for standardisation"
     )
 
 

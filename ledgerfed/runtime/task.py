@@ -151,12 +151,12 @@ class Task(TaskSettings):
     def learner(self, site: Site, config: FederationConfig) -> AbstractContextManager[TaskMaker]:
         """Return what makes the member's open updates and scores; it stays open while the node runs."""
         del site
-        raise ConfigurationError(f"the task {config.task_name!r} has no open updates; use secure sums")
+        raise ConfigurationError(f"the task {config.task_name!r} has no open updates; use secure aggregation")
 
     def summands(self, site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
         """Return what makes the member's part in each secure sum."""
         del site
-        raise ConfigurationError(f"the task {config.task_name!r} has no secure sums; use open updates")
+        raise ConfigurationError(f"the task {config.task_name!r} has no secure aggregation; use open updates")
 
     @abstractmethod
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:

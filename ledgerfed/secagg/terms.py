@@ -34,7 +34,7 @@ class Terms:
     def __post_init__(self) -> None:
         if not FEWEST_HOLDERS <= self.holders <= MOST_HOLDERS:
             raise InvalidValueError(
-                f"a secure sum needs {FEWEST_HOLDERS} to {MOST_HOLDERS} holders, got {self.holders}"
+                f"secure aggregation needs {FEWEST_HOLDERS} to {MOST_HOLDERS} holders, got {self.holders}"
             )
         for block in self.blocks:
             if block.size < 1 or not 0 <= block.radius <= MAX_RADIUS:

@@ -102,12 +102,12 @@ def foreseen_refusals(given: RoundInput) -> dict[int, str]:
         if (reason := _foreseen(candidate)) is not None:
             figures = _figures(given.config, candidate)
             said = in_words(reason, figures, of_network=given.config.training is not None)
-            found[candidate.index] = f"the others would refuse the update {said}"
+            found[candidate.index] = f"the others would reject the update {said}"
     return found
 
 
 def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> str:
-    """Return the gate, what it has found and the remedy, to follow "would refuse the update"."""
+    """Return the gate, what it has found and the remedy, to follow "would reject the update"."""
     advice = _VECTOR_ADVICE if of_network else _ADVICE
     finding, remedy = advice.get(reason, ("its values fail that gate", _CHECK_TABLE))
     return f"at gate {reason.value}: {finding}{figures}; {remedy}"

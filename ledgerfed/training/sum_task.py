@@ -74,7 +74,7 @@ def checked(start: SumStart, summand: Summand) -> Summand:
         sum_rules(before).refusal(before, start.index, summand.cases) if before.config.has_descent else None
     )
     if reason is not None:
-        raise InvalidValueError(f"the sum would refuse this member with {summand.cases} cases ({reason})")
+        raise InvalidValueError(f"the sum would reject this member with {summand.cases} cases ({reason})")
     if len(summand.values) != (size := sum(block.size for block in start.blocks)):
         raise InvalidValueError(f"the batch has {len(summand.values)} numbers, and the sum takes {size}")
     if not is_within(own_blocks(start, summand.votes), summand.values):

@@ -122,7 +122,7 @@ def test_people_read_names_and_reasons_and_what_is_not_proved(report, bundle, wa
     page = report_page(report, ["North", "South", "Łódź", "Ναύπλιο"])
     said = sections(page)
     assert 'class="verdict "' in page
-    assert said["Refused updates"] == ["Łódź, in round 3: it sent a copy of another update"]
+    assert said["Rejected updates"] == ["Łódź, in round 3: it sent a copy of another update"]
     members = said["Members"]
     assert [members[row : row + 3] for row in range(0, len(members), 4)] == [
         ["North", "2", "0"], ["South", "2", "0"], ["Łódź", "1", "1"], ["Ναύπλιο", "2", "0"],
@@ -142,7 +142,7 @@ def test_the_report_answers_below_its_table_whether_anybody_cheated(report, told
         return said
 
     assert answer(report).startswith(
-        "Nobody was convicted of breaking the protocol. Updates of these members were refused: "
+        "Nobody was convicted of breaking the protocol. Updates of these members were rejected: "
         "Łódź (in 1 of 2 rounds)."
     )
     assert answer(told).startswith(
@@ -150,7 +150,7 @@ def test_the_report_answers_below_its_table_whether_anybody_cheated(report, told
     )
     honest = replace(report, members=tuple(replace(member, refused=0) for member in report.members))
     assert answer(honest) == (
-        "Nobody was convicted of breaking the protocol. No update was refused. "
+        "Nobody was convicted of breaking the protocol. No update was rejected. "
         "Whether a member's table is true, nobody else can see."
     )
 

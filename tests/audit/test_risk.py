@@ -146,7 +146,7 @@ def test_the_page_shows_every_figure_and_says_what_they_are(report):
     interval = f"{lactate.lower:.2f} to {lactate.upper:.2f}"
     figures = f"{lactate.odds_ratio:.2f}", interval, f"{lactate.shrinkage:.0%}"
     assert ["labs", "lactate.last", "+ 1.5", *figures] in rows
-    assert "because their updates were refused or did not arrive: Flipper." in text
+    assert "because their updates were rejected or did not arrive: Flipper." in text
     assert {*NAMES[:4]} <= {label.text for label in root.iter("text")}
     assert root.find(".//b") is None
 

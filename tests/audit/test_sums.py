@@ -263,7 +263,7 @@ def test_a_history_that_ends_before_the_first_fit_has_a_report(verify):
     walk.run_round()
     found = verify(walk.history())
     assert (found.passed, found.risk) == (True, None)
-    assert "1 (shared units)" in words_of(found)
+    assert "1 (standardisation)" in words_of(found)
 
 
 def test_the_budget_is_spent_from_the_first_receipts_on_and_cases_are_not_shown(verify):

@@ -56,9 +56,9 @@ def test_a_configuration_takes_secure_sums_if_its_scheme_has_them(exchange):
     config = CONFIGS[exchange]()
     config = replace(config, min_updates=len(config.summands) or 3)
     if SCHEMES[exchange].summed is None:
-        with pytest.raises(InvalidValueError, match="secure sums are for"):
+        with pytest.raises(InvalidValueError, match="secure aggregation is for"):
             replace(config, privacy=SecureSum())
-        with pytest.raises(InvalidValueError, match=f"the scheme {exchange} has no secure sums"):
+        with pytest.raises(InvalidValueError, match=f"the scheme {exchange} has no secure aggregation"):
             sum_rules(BatchStart.of(config, config.genesis_model(), None))
     else:
         start = BatchStart.of(replace(config, privacy=SecureSum()), config.genesis_model(), None)

@@ -96,8 +96,8 @@ def test_a_node_declines_against_the_policy_and_its_reason_has_no_count_of_the_s
     answer = declining.answered(sites.record("north", "table")).newest(me).answer
     assert (answer.stance, answer.reason) == (
         Stance.DECLINE,
-        "against the site's policy: it has open updates, and this site asks for secure sums (privacy); its "
-        "least cohort is 1, and this site asks for 5 (min_cohort)",
+        "against the site's policy: it has open updates, and this site asks for secure aggregation "
+        "(privacy); its least cohort is 1, and this site asks for 5 (min_cohort)",
     )
     assert declining.answered(sites.record("north", "hidden")).waits_for(me)  # a policy never approves
     for name, limit in (("table", "privacy"), ("hidden", "min_patients")):

@@ -24,7 +24,7 @@ def test_a_policy_declines_and_holds_a_study_and_a_withdrawal_reaches_it(tmp_pat
         set_policy(sites, 'privacy = "secure-sum"', site="east")
         sites.propose("north", "risk", own, {"least": 2}, task="risk", target="dead", publish_units=True)
         declined = north.expect(lambda line: line.get("stance") == "decline")
-        assert "it has open updates, and this site asks for secure sums" in declined["detail"]
+        assert "it has open updates, and this site asks for secure aggregation" in declined["detail"]
         sites.hear("south", "proposed", "risk")
         sites.done("south", "study", "approve", "risk", other, "--yes")
         sites.hear("north", "converged", "risk")

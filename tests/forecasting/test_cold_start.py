@@ -97,5 +97,5 @@ def test_a_column_that_a_member_fills_in_only_from_now_on_keeps_no_forecast_from
     own.loc[: DAYS + first - 1, "closed"] = np.nan
     found = forecast_all(read_series(own, 7, known=["closed"]).panels, basis, model, 7, (80,))
     assert np.isfinite(found.found[0].mean).all()
-    lacking = [note for note in found.notes if f"'closed' is not known for {first} of 7 rows ahead" in note]
+    lacking = [note for note in found.notes if f"'closed' is not known for {first} of 7 future rows" in note]
     assert len(lacking) == bool(first)

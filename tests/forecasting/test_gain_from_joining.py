@@ -42,10 +42,12 @@ def kept_at(directory, rows, alone):
 
 def test_one_week_of_smaller_errors_shows_no_gain(tmp_path):
     (said,) = kept_at(tmp_path, [100], alone=5).in_words()
-    assert said.startswith("no difference between together and alone is shown (too little was tested")
+    assert said.startswith(
+        "no difference between the federated and the local model is shown (too little was tested"
+    )
 
 
 def test_eight_weeks_of_smaller_errors_show_a_gain(tmp_path):
     found = kept_at(tmp_path, range(100, 156, 7), alone=2)
     assert found.of_all.ratios()[0] < 0.5 < found.of_all.ratios()[1] < 1
-    assert "% smaller together than alone (gain " in found.in_words()[0]
+    assert "% smaller with the federated model" in found.in_words()[0]

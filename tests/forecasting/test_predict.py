@@ -101,7 +101,7 @@ def test_where_a_column_lacks_a_value_its_usual_one_stands_in_and_the_column_is_
         found = forecast_all((panel,), basis, MODEL, 3)
         assert found.found[0].mean[0] < 60
         assert (found.found[0].mean[1:] > 60).all()
-        said = f"'closed' is not known for {lacking} of 3 rows ahead, the first is {first}"
+        said = f"'closed' is not known for {lacking} of 3 future rows, the first is {first}"
         assert said in found.notes[0]
 
 
@@ -111,7 +111,7 @@ def test_one_note_says_what_a_column_lacks_for_all_series_whatever_their_usual_v
     basis = shared_columns("y", "", DAY, DAYS, [ChannelTerm(KNOWN, ("price",), 0, ANY)])
     found = forecast_all(read_series(df, 3, known=["price"]).panels, basis, MODEL, 3)
     (note,) = [note for note in found.notes if "'price'" in note]
-    assert note.startswith("'price' is not known for 3 of 3 rows ahead")
+    assert note.startswith("'price' is not known for 3 of 3 future rows")
 
 
 def test_bands_far_ahead_widen_beyond_the_horizon_that_could_be_measured_and_say_so():
@@ -121,7 +121,7 @@ def test_bands_far_ahead_widen_beyond_the_horizon_that_could_be_measured_and_say
     widths = np.subtract(*found.found[0].bands[80][::-1])
     assert 7 < measured < DAYS
     assert (np.diff(widths[measured - 1 :]) > 0).all()
-    assert f"errors more than {measured} rows ahead" in found.notes[0]
+    assert f"beyond horizon {measured}" in found.notes[0]
 
 
 def certified(number, model=b"\x05" * 32):
@@ -216,7 +216,7 @@ def test_accuracy_in_words_has_no_figure_of_the_members_own(tmp_path):
         }
     )
     said = accuracy_in_words(found)
-    assert said.startswith("80 forecast values, 1 to 7 rows ahead, were made before the truth was known")
+    assert said.startswith("80 forecast values, at horizons 1 to 7,")
     assert "Their errors were 25% smaller than those of repeating the last season, and 80% of" in said
     assert accuracy_in_words(found.assign(forecasts=2)) == ""
 

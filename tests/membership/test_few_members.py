@@ -97,7 +97,7 @@ def test_the_owner_of_three_may_replace_a_lost_key_without_the_quorum_that_is_lo
 
 def test_no_setting_or_proposal_gives_few_holders_a_smaller_sum_than_of_all_members():
     three = founded(3, HIDDEN)
-    with pytest.raises(InvalidValueError, match="with 3 holders, a secure sum needs 3 updates"):
+    with pytest.raises(InvalidValueError, match="with 3 holders, secure aggregation needs 3 updates"):
         replace(three.config, min_updates=2)
     with pytest.raises(InvalidValueError, match="a smaller one names rules 7"):
         replace(three.config, rules=None)

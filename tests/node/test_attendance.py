@@ -81,7 +81,7 @@ def test_members_that_are_held_back_are_named_before_anybody_has_news(new_world)
     instead[1] = NOTHING
     pass_blocks(world, 4)
     (only,) = watch.concerns().values()
-    assert (only.what, only.stops) == ("Sitting out: south (the node holds its update back).", False)
+    assert (only.what, only.stops) == ("Skipping rounds: south (the node holds its update back).", False)
     instead[2] = NOTHING
     pass_blocks(world, 4)
     for index in range(NODES):
@@ -123,7 +123,7 @@ def test_a_wanted_round_names_members_that_say_nothing_and_a_certificate_clears_
     run_to_certificate(world, 2)
     (left,) = watch.concerns().values()
     assert (left.what, left.stops) == (
-        f"Sitting out: east (no update in round {world.view().round - 1}).",
+        f"Skipping rounds: east (no update in round {world.view().round - 1}).",
         False,
     )
 

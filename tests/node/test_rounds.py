@@ -186,7 +186,7 @@ def test_an_honest_update_that_others_would_refuse_is_not_sent(new_world) -> Non
     assert world.reasons(1) == ["admitted", "absent", "admitted", "admitted"]
     said = next(p.detail for p in world.seen if p.step == "sit out")
     assert said == (
-        "the others would refuse the update at gate V5:too-few-samples: too few rows stand behind it "
+        "the others would reject the update at gate V5:too-few-samples: too few rows stand behind it "
         "(8 of the 9 needed); give more rows"
     )
 

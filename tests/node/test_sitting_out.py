@@ -41,7 +41,7 @@ def test_a_series_that_spoils_the_sum_is_left_out_and_the_member_is_admitted(new
     world.run(1)
     assert world.reasons(1) == ["admitted"] * NODES
     (note,) = said(world, 0, "left out")
-    assert note.startswith("'runaway' is left out: with it the others would refuse the update at gate V5")
+    assert note.startswith("'runaway' is left out: with it the others would reject the update at gate V5")
 
 
 def test_a_member_that_sits_out_starts_no_rounds_and_returns_once_its_table_is_right(new_world) -> None:

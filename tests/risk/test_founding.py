@@ -30,7 +30,7 @@ def test_units_are_rounded_and_neither_a_typing_error_nor_a_skew_sets_them():
 def test_a_founder_that_publishes_nothing_gives_all_units_by_hand():
     data = RiskData(*sites(4))
     units = {"patients": {"age": (50, 20), "pulse": (70, 15)}, "labs": {"lactate": (2, 1)}}
-    with pytest.raises(InvalidValueError, match=r"'sodium' of 'labs' has no shared units.*publish_units"):
+    with pytest.raises(InvalidValueError, match=r"'sodium' of 'labs' has no standardisation.*publish_units"):
         propose_basis(data, RiskOptions(units=units), publish_units=False)
     units["labs"]["sodium"] = (140, 4)
     basis, _ = propose_basis(data, RiskOptions(units=units), publish_units=False)

@@ -119,7 +119,7 @@ def test_a_fixed_roster_waits_for_each_member_with_rows_and_for_no_other() -> No
 def test_a_member_of_size_0_does_not_stand_in_for_one_that_is_held_back() -> None:
     turnout = Turnout(1, said={2: Attends.HELD, 4: Attends.WAITING}, sent=(0, 1, 3), since=0.0)
     found = said(replace(NODE, standing=with_roster(), turnout=turnout))
-    assert "Heard, but sitting out: east. " in found["too-few-updates"]
+    assert "Heard, but skipping rounds: east. " in found["too-few-updates"]
 
 
 def test_a_complete_plan_needs_nobody_and_a_halted_one_says_only_that() -> None:

@@ -95,11 +95,11 @@ def test_a_founder_of_secure_sums_publishes_ranges_unless_it_asks_to_publish_its
     said = " ".join(ranges_in_words(ranges, summed=3))
     assert "a mean between 5.5 and 6.5, and a standard deviation between 0.5 and 2" in said
     assert "from 3 patients" in said
-    assert "secure sum" not in " ".join(ranges_in_words(ranges))
+    assert "first sum" not in " ".join(ranges_in_words(ranges))
     assert not founded_basis(tmp_path, f"publish_units = true\n{SETTINGS}").has_ranges
     opened = f"publish_units = false\n{SETTINGS}".replace("secure-sum", "open")
     assert founded_basis(tmp_path) == ranges
-    with pytest.raises(lf.LedgerFedError, match="has no shared units"):
+    with pytest.raises(lf.LedgerFedError, match="has no standardisation"):
         founded_basis(tmp_path, opened)
 
 
@@ -107,9 +107,9 @@ def test_after_the_totals_a_member_has_units_and_is_told_that_there_is_no_model(
     north = North(tmp_path)
     north.play()
     member = lf.open(north.home)
-    assert north.said[0].detail.startswith("the totals of 4 members have set the shared units")
+    assert north.said[0].detail.startswith("the totals of 4 members have set the standardisation")
     assert not member.basis.has_ranges
-    with pytest.raises(NotFoundError, match="round 1 opened the totals for the shared units"):
+    with pytest.raises(NotFoundError, match="round 1 opened the totals for standardisation"):
         member.predict()
     assert member.rounds()[["sum", "members", "cases", "without"]].to_numpy().tolist() == [
         ["shared units", 4, 12, "small"]

@@ -139,7 +139,7 @@ def test_the_first_model_without_a_patient_is_a_converged_one_after_a_round_with
     assert (listed.state, listed.first_round, listed.id) == ("out", node.run.round, None)
     assert listed.first_model == lf.open(node.home).rounds()["model"].iloc[-1]
     assert f"updates of rounds 1 to {last} have it" in listed.remains[0]
-    assert any("shared units" in line for line in listed.remains)
+    assert any("standardisation" in line for line in listed.remains)
     assert lf.open(node.play().home).withdraw(int(PATIENT))[0].first_round == listed.first_round
     assert PATIENT not in (node.home / "withdrawals.json").read_text()
 

@@ -208,7 +208,7 @@ def test_nodes_wait_for_a_member_that_is_down_has_other_rows_or_is_killed(nodes,
     file.write_text(rows + "900,7\n")
     nodes["west"] = started("up --dir west")
     assert "the plan waits for it" in concern("west", "rows differ from those of its earlier")["remedy"]
-    assert concern("north", "Heard, but sitting out: west.")["stops"]
+    assert concern("north", "Heard, but skipping rounds: west.")["stops"]
     nodes["west"].kill()
 
     file.write_text(rows)

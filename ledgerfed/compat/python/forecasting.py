@@ -48,7 +48,7 @@ def as_if_unseen(errors: Floats, fitted: float) -> Floats:
     """
     if fitted >= 1:
         raise InvalidValueError(
-            f"{fitted:g} numbers fitted for each row leave no errors to estimate a band from"
+            f"{fitted:g} numbers fitted for each row leave no errors to estimate a prediction interval from"
         )
     return np.asarray(errors * sqrt((1 + fitted) / (1 - fitted)))
 

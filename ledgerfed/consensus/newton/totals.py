@@ -84,7 +84,9 @@ def refined(basis: RiskBasis, totals: tuple[int, ...]) -> RiskBasis:
 
 def _founding_basis(config: FederationConfig) -> RiskBasis:
     if config.risk is None:
-        raise InvalidValueError(f"the federation {config.name!r} forecasts; it has no shared units")
+        raise InvalidValueError(
+            f"the federation {config.name!r} forecasts; it has no federated standardisation"
+        )
     return config.risk
 
 

@@ -37,7 +37,9 @@ class BatchStart:
     def privacy(self) -> SecureSum:
         """The federation's terms; InvalidValueError: its updates are open."""
         if self.config.privacy is None:
-            raise InvalidValueError(f"the updates of {self.config.name!r} are open; they make no secure sum")
+            raise InvalidValueError(
+                f"the updates of {self.config.name!r} are open; it has no secure aggregation"
+            )
         return self.config.privacy
 
 

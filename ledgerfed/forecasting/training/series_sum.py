@@ -96,4 +96,4 @@ def _flaw(start: RoundStart, made: Sequence[Made]) -> InvalidValueError | None:
     reason = refusal(start.config, start.base, total)
     if reason is None or reason in _UNSPOILED:
         return None
-    return InvalidValueError(f"with it the others would refuse the update {in_words(reason)}")
+    return InvalidValueError(f"with it the others would reject the update {in_words(reason)}")

@@ -22,8 +22,8 @@ from ledgerfed.protocol.task import BUILT_IN
 EPSILON: Final = "epsilon"
 LEVELS: Final = {
     OPEN: "open updates",
-    SECURE_SUM: "secure sums without noise",
-    EPSILON: "secure sums with noise",
+    SECURE_SUM: "secure aggregation without noise",
+    EPSILON: "secure aggregation with noise",
 }
 """The privacy modes in words, from the one that hides least."""
 

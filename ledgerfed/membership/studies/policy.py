@@ -199,7 +199,7 @@ def _policy_of(document: Mapping[str, Any]) -> Policy:
 
 
 def _asked(privacy: str) -> str:
-    return LEVELS[EPSILON] if privacy == EPSILON else "secure sums"
+    return LEVELS[EPSILON] if privacy == EPSILON else "secure aggregation"
 
 
 def _study_tasks() -> tuple[str, ...]:

@@ -73,7 +73,7 @@ _ABSENCES: Final = {
     Attends.HELD: "the node holds its update back",
     Attends.RESTORED: "restored from a backup, and silent in this round",
     Attends.SPENT: "restored from a backup, so earlier values count as spent",
-    Attends.OLD_DATA: "the node cannot read its data, and so has no news",
+    Attends.OLD_DATA: "the node cannot read its data, and so has no new observations",
     Attends.WAITING: "no new batch",
 }
 _FAILURES: Final = {
@@ -358,7 +358,7 @@ def _turnout(
     elif since is not None or are_held:
         what = _too_few_updates(standing, seen, since, name)
         if out:
-            what += f" Heard, but sitting out: {', '.join(names)}."
+            what += f" Heard, but skipping rounds: {', '.join(names)}."
         if silent := away & {*standing.senders}:
             what += f" Not heard: {listed(silent, name)}."
         yield Concern(
@@ -396,7 +396,7 @@ def _absences(out: Mapping[int, Attends], number: int | None, name: Names) -> st
     missed = f"no update in round {number}" if number else "no update"
     alike = {word: [index for index in out if out[index] is word] for word in out.values()}
     said = (f"{listed(members, name)} ({_ABSENCES.get(word, missed)})" for word, members in alike.items())
-    return f"Sitting out: {'; '.join(said)}."
+    return f"Skipping rounds: {'; '.join(said)}."
 
 
 def _too_few_updates(standing: LedgerSummary, turnout: Turnout, since: float | None, name: Names) -> str:
@@ -418,7 +418,7 @@ def _given_up(failed: Sequence[Abort], unsigned: Sequence[int], name: Names) -> 
         what += f" In the last one, this node missed {listed(unsigned, name)}."
     remedy = (
         "The nodes try again by themselves. If that fails too, `ledgerfed peers` shows who is silent, and "
-        "`ledgerfed status` on each member's machine why it sits out."
+        "`ledgerfed status` on each member's machine why it skips rounds."
     )
     return Concern(
         ROUNDS_ABORT,

@@ -182,7 +182,7 @@ class _Agreement:
 
     def _refused(self, sender: int, error: Exception) -> None:
         who = self._name(self._present[sender]) if sender < len(self._present) else f"member {sender}"
-        self._control.tell.once("trouble", f"a study's document from {who} is refused: {error}")
+        self._control.tell.once("trouble", f"a study's document from {who} is rejected: {error}")
 
     def _name(self, address: bytes) -> str:
         file = require_founded(self._running.home)

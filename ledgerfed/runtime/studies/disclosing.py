@@ -31,7 +31,7 @@ _NO_BOUND: Final = (
     "there is no differential privacy: whoever has a patient's record may tell that the patient took part. "
     "Treat {}, results and audit bundles as personal data"
 )
-_UNREVIEWED: Final = "the composition of the secure sums has no proof, and has had no outside review"
+_UNREVIEWED: Final = "the composition of secure aggregation has no proof, and has had no outside review"
 _FOR_GOOD: Final = (
     "what has been sent stays with its readers, also if this site leaves or a patient withdraws"
 )

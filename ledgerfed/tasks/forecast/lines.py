@@ -50,7 +50,9 @@ def forecast_lines(decisions: Decisions, family: str, size: int | None) -> Lines
     """Return the lines of a new file; `size` is the power of ten of the founder's values, for a comment."""
     of_every = "there is a round when so much is new"
     if decisions.privacy is not None:
-        of_every = "no effect on secure sums: there is a round when enough members have a whole batch"
+        of_every = (
+            "no effect under secure aggregation: there is a round when enough members have a whole batch"
+        )
     return Lines(
         model=series_text(decisions, of_every, size),
         least=_MIN_SERIES.format(min_series=decisions.min_series),

@@ -155,7 +155,7 @@ class SeriesBehind:
         before = {} if last is None else last["series"]
         chosen = sendable(before, now, least)
         if waiting := [name for name in now if name not in chosen and now[name] != before.get(name)]:
-            what = f"{len(waiting)} series have news, which is sent once {least} have some"
+            what = f"{len(waiting)} series have new observations, which are sent once {least} have some"
             self._reporter.note("note", what)
         if last is not None and not chosen:
             return last

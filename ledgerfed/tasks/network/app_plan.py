@@ -11,7 +11,7 @@ from ledgerfed.neural.flower.hosting import Survey
 from ledgerfed.protocol.optimizer import PROXIMAL_MU
 
 _UNLIKE_FLOWER: Final = (
-    "unlike in Flower, every member evaluates, gates may refuse an update, a long one is clipped, and its "
+    "unlike in Flower, every member evaluates, gates may reject an update, a long one is clipped, and its "
     "weight follows reputation and agreed sizes"
 )
 _OF_THE_APP: Final = ("rounds", "fraction", "optimizer", PROXIMAL_MU)

@@ -108,7 +108,7 @@ class VectorTask(Task):
 
     def from_proposers_data(self, settings: NetworkDecisions) -> str:
         if settings.require_basis().builtin is not None:
-            return "the names of your columns, and the shared units or the time step of the model's inputs"
+            return "the names of your columns, and the standardisation or the time step of the model's inputs"
         return "the names and shapes of your model's tensors; members of the study get its first weights"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:

@@ -85,8 +85,8 @@ def ranges_in_words(basis: RiskBasis, *, summed: int = 0) -> Iterator[str]:
     )
     if summed:
         yield (
-            f"the first secure sum refines the ranges into shared units, from {summed} patients or machines "
-            "of each member; only a one-pass fit then leaves those out"
+            f"the first sum refines the ranges into a federated standardisation, from {summed} patients or "
+            "machines of each member; only a one-pass fit then leaves those out"
         )
 
 
@@ -142,8 +142,8 @@ def about_units(file: Path, *, published: bool) -> str:
     """Return the note on the shared units of a risk model."""
     what = "the centre and scale of each of your features"
     if published:
-        return f"{what} will be public as the shared units; `ledgerfed config show` lists them"
+        return f"{what} will be public, to standardise the features; `ledgerfed config show` lists them"
     return (
-        f"members need shared units: {what}. `ledgerfed config show` lists them; set `publish_units = true` "
-        f"in {file} to publish them"
+        f"members need one standardisation: {what}. `ledgerfed config show` lists them; set "
+        f"`publish_units = true` in {file} to publish them"
     )

@@ -59,7 +59,9 @@ def risk_founder(request: Request) -> Founder:
     plan = RiskPlan(horizon=options.get("horizon", ""), publish_units=options.get("publish_units", False))
     if "min_events" in options:
         if request.privacy is not None:
-            raise ConfigurationError("--min-events concerns open updates; with secure sums, leave it out")
+            raise ConfigurationError(
+                "--min-events concerns open updates; with secure aggregation, leave it out"
+            )
         plan = replace(plan, min_events=options["min_events"])
     usual_name = "risk" if target == "y" else name_after(target)
     has_plain_sums = request.privacy is not None and request.privacy.epsilon is None

@@ -165,14 +165,14 @@ class RiskMember(Withdrawing):
         last = self._last()
         if last is not None and self._config.has_descent:
             progress = self.progress()
-            now = "the totals for the shared units" if progress is None else progress.words
+            now = "the totals for standardisation" if progress is None else progress.words
             raise NotFoundError(
                 f"there is no model yet: the first risks come with the last step of the fit (round "
                 f"{last.round} was {now}); `ledgerfed status` says what it waits for"
             )
         if last is not None and is_totals(last):
             raise NotFoundError(
-                f"there is no model yet: round {last.round} opened the totals for the shared units; the "
+                f"there is no model yet: round {last.round} opened the totals for standardisation; the "
                 "first risks come with the next sum"
             )
         raise NotFoundError("no round has been certified yet; the first risks come with the first model")
@@ -196,9 +196,7 @@ class RiskMember(Withdrawing):
             cohort = self.cohort()
         except LedgerFedError as error:
             cohort = None
-            notes.append(
-                f"the risks are the shared model's alone, without the member's own outcomes: {error}"
-            )
+            notes.append(f"the risks are the global model's, without the member's own outcomes: {error}")
         tables = own_tables(data.source, data.modalities, self._founding)
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")

@@ -77,7 +77,7 @@ def _lines(
     if is_totals(manifest):
         members = sum(verdict.admitted for verdict in manifest.verdicts)
         then = "the fit begins next" if by_descent else "the next sum gives a model"
-        together = f"the totals of {members} members have set the shared units; {then}"
+        together = f"the totals of {members} members have set the standardisation; {then}"
     yield from (("round", line) for line in (together, *without))
     if (fit := manifest.fit) is not None:
         step = "converged" if fit.converged else "newton step"

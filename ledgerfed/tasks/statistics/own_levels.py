@@ -29,7 +29,7 @@ def lone_level_notes(plan: AnalysisPlan, sites: Mapping[str, Rows]) -> Iterator[
         if lone := [level for level in variable.levels if held.count(level) == 1]:
             yield (
                 f"only one member has {variable.name!r} = {some_of(lone)}, so a total by such a level is "
-                "that member's own figure, also with secure sums"
+                "that member's own figure, also under secure aggregation"
             )
 
 

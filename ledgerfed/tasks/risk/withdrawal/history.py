@@ -40,7 +40,7 @@ from ledgerfed.tasks.risk.learner import CASES
 from ledgerfed.tasks.withdrawal import State, Withdrawal
 
 _ELSEWHERE: Final = "on all members' nodes and in audit bundles"
-_UNITS: Final = "no fit has had it, and none will; it stays in the totals behind the shared units"
+_UNITS: Final = "no fit has had it, and none will; it stays in the totals behind the standardisation"
 _RESTORED: Final = "this directory was restored, and its node has yet to learn what it sent after the backup"
 
 
@@ -138,7 +138,7 @@ class History:
         if fits - {0}:
             remains.append("whoever has its record and compares a fit with it and one without can tell so")
         if 0 in fits:
-            remains.append("it may have a part in the shared units, which are final")
+            remains.append("it may have a part in the standardisation, which is final")
         found = replace(blank, rounds=rounds, remains=tuple(remains) if rounds else ())
         if self._journal.is_behind:
             return replace(found, summary=_RESTORED)
@@ -176,7 +176,7 @@ class History:
             or entered.keys() - {one.batch for one in self._spendings}
         )
         if sums := [manifest for batch, manifest in entered.items() if batch in batches]:
-            part = "the shared units" if is_totals(sums[0]) else "the model"
+            part = "the standardisation" if is_totals(sums[0]) else "the model"
             said = (
                 f"it was in the sum of round {sums[0].round}, and stays in {part}: each patient enters one "
                 "sum, and the fit is one pass. Only a new federation gives a model without it"
@@ -202,7 +202,7 @@ class History:
     def _besides(self, entry: Entry) -> Iterator[str]:
         if not (self.member.directory / JOINED).exists():
             yield (
-                "if it was in the founder's files at the founding, it had a part in the shared units "
+                "if it was in the founder's files at the founding, it had a part in the standardisation "
                 "(rounded means and spreads, or their ranges) and the list of categories, which are final"
             )
         if self.has_sent(entry):
