@@ -136,7 +136,7 @@ def table(heading: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
 
 def accuracy_table(results: Sequence[Result], model: str) -> str:
     rivals = [*dict.fromkeys(rival for result in results for rival in result.rivals)]
-    heading = ["set", "cases", "best rival", "to it", *rivals, HINDSIGHT, "mean RMSSE to best"]
+    heading = ["set", "cases", "best baseline", "to it", *rivals, HINDSIGHT, "mean RMSSE to best"]
     return table(heading, (_accuracy_row(result, model, rivals) for result in results))
 
 
@@ -183,11 +183,11 @@ def _rounds_row(result: Result) -> list[object]:
 def report(results: Sequence[Result]) -> str:
     """Return all tables, and a line for each case that got no forecast."""
     measured = [result for result in results if result.scored]
-    of_sets = ["set", "RMSE to alone", "bias, %", "bias alone, %", "bias of the best rival, %", "coverage, %"]
-    of_rounds = ["set", "updates refused", "rounds aborted", "no forecast", "CPU a series, s"]
+    of_sets = ["set", "RMSE to local", "bias, %", "local bias, %", "best baseline's bias, %", "coverage, %"]
+    of_rounds = ["set", "updates rejected", "rounds aborted", "no forecast", "CPU a series, s"]
     sections = {
-        "RMSE of the federated forecast relative to the rivals'": accuracy_table(measured, TOGETHER),
-        "RMSE of `alone` relative to the rivals'": accuracy_table(measured, ALONE),
+        "RMSE of the federated forecast relative to the baselines'": accuracy_table(measured, TOGETHER),
+        "RMSE of the local forecast relative to the baselines'": accuracy_table(measured, ALONE),
         "Gain from joining, bias and coverage": table(of_sets, map(_set_row, measured)),
         "Coverage of the 80 % interval": table(["series", "cases", "coverage, %"], _coverage_rows(measured)),
         "Honest rounds": table(of_rounds, map(_rounds_row, results)),

@@ -37,7 +37,7 @@ def of_risk(clinics: Sequence[int], privacy: str, seed: int) -> pd.DataFrame:
 
 def risk_lines() -> Iterator[str]:
     """Yield the log losses of the smallest and the largest member, as means over the seeds."""
-    yield "| patients | privacy | first member: alone, together, pooled | last member |"
+    yield "| patients | privacy | first member: local, federated, pooled | last member |"
     for clinics, privacy in product(CLINICS, MODES):
         found = pd.concat(of_risk(clinics, privacy, seed) for seed in SEEDS)
         losses = found.groupby(["member", "model"], sort=False)["log_loss"].mean()
@@ -49,7 +49,7 @@ def forecast_lines() -> Iterator[str]:
     """Yield the error together over that alone, with the stations dealt into federations."""
     rows = example(STATIONS).frame
     stations = np.unique(rows["station"].to_numpy())
-    yield "| members | privacy | RMSE together / alone | range | rounds aborted |"
+    yield "| members | privacy | RMSE federated / local | range | rounds aborted |"
     for members, privacy in product((2, 3), MODES):
         ratios, aborted = [], 0
         for group in stations.reshape(-1, members):

@@ -91,7 +91,7 @@ def report(cases: Sequence[Case], rules: Sequence[str | None], python: str | Non
     for name, by_attack in accuracies.items():
         yield _row(name, [_mean_and_error(by_attack[column]) for column in COLUMNS])
     yield "\n" + _row(
-        "refused, % of honest / Byzantine updates", [*COLUMNS[:-1], "times smaller than float32"]
+        "rejected, % of honest / Byzantine updates", [*COLUMNS[:-1], "times smaller than float32"]
     )
     yield "|---" * (1 + len(COLUMNS)) + "|"
     for name, runs in ours.items():

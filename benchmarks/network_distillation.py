@@ -148,7 +148,7 @@ def report(name: str, cases: list[Case], rounds: int, rule: str | None) -> None:
     found, (clean_out, honest_out, byzantine_out) = np.array(accuracies), np.sum(refusals, axis=0)
     lines = [
         f"\n## {name}: test accuracy in %, mean of {len(cases)} seeds; gain ± standard error\n",
-        "| member | alone | alone, best step | distilled | gain | seeds won | with a Byzantine | gain |",
+        "| member | local | local, best step | distilled | gain | seeds won | with a Byzantine | gain |",
         "|---|---|---|---|---|---|---|---|",
     ]
     for at, member in enumerate(ARCHITECTURES):

@@ -82,7 +82,7 @@ def measured(scenario: Scenario, seed: int, cache: Path) -> str:
         f"members for whom it beats their own network: {(auroc.transformer > auroc[ALONE]).sum()} by AUROC, "
         f"{(loss.transformer < loss[ALONE]).sum()} by log loss, of {len(auroc)}\n"
         f"its weight in the ensembles: {weights.min():.2f} to {weights.max():.2f}\n"
-        f"honest updates refused: {sum(refused.values())} of {len(verdicts)} {refused or ''}\n"
+        f"honest updates rejected: {sum(refused.values())} of {len(verdicts)} {refused or ''}\n"
         f"CPU so far: {time.process_time():.0f} s\n\n"
     )
 

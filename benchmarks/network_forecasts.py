@@ -187,7 +187,7 @@ def main() -> None:
         "with Transformer over linear (95 %)",
         "weight",
         "in 80 % interval",
-        "refused",
+        "rejected",
     )
     sys.stdout.write(f"| {' | '.join(headings)} |\n{'|---' * len(headings)}|\n")
     for name, case in CASES.items():

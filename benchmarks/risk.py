@@ -58,7 +58,7 @@ def federated(fed: lf.RiskSimulation, found: pd.DataFrame) -> Figures:
         for measure in ("auroc", "auprc", "log_loss", "calibration_slope"):
             yield f"{model}: {measure}", found[measure, model].mean()
     yield "rounds", len(fed.rounds())
-    yield "honest updates refused", refused(fed, [])
+    yield "honest updates rejected", refused(fed, [])
 
 
 def against_rivals(scenario: data.Scenario) -> Figures:
@@ -94,10 +94,10 @@ def without_labs(folder: Path, seed: int) -> Figures:
     fed = trained(scenario.lacking("labs", lacking))
     found = by_member(fed, scenario)["auroc"]
     yield "without labs: auroc", found.federated[lacking].mean()
-    yield "without labs, alone: auroc", found.local[lacking].mean()
+    yield "without labs, local: auroc", found.local[lacking].mean()
     yield "with labs: auroc", found.federated.drop(lacking).mean()
     yield "with labs: auroc lost", whole.mean() - found.federated.drop(lacking).mean()
-    yield "honest updates refused", refused(fed, [])
+    yield "honest updates rejected", refused(fed, [])
 
 
 def attacked(folder: Path, seed: int, kinds: dict[str, Any]) -> Figures:
@@ -111,7 +111,7 @@ def attacked(folder: Path, seed: int, kinds: dict[str, Any]) -> Figures:
         )
         yield f"{name}: log loss over clean", loss / clean
         yield f"{name}: their mean weight", verdicts[verdicts.member.isin(BYZANTINE)].weight.mean()
-        yield f"{name}: honest updates refused", refused(fed, BYZANTINE)
+        yield f"{name}: honest updates rejected", refused(fed, BYZANTINE)
         yield f"{name}: rounds", len(fed.rounds())
 
 
@@ -125,7 +125,7 @@ def natural(scenario: data.Scenario) -> Figures:
         yield f"{name}: own model's log loss", log_loss(test.y[asked].to_numpy(float), own)
         yield from ((f"{name}: {model} log loss", value) for model, value in row["log_loss"].items())
     yield from ((f"{model}: auroc", values.mean()) for model, values in found["auroc"].items())
-    yield from (("rounds", len(fed.rounds())), ("honest updates refused", refused(fed, [])))
+    yield from (("rounds", len(fed.rounds())), ("honest updates rejected", refused(fed, [])))
 
 
 def like_statsmodels(folder: Path, seed: int) -> Figures:

@@ -61,7 +61,7 @@ def measured(scenario: data.Scenario, draws: int) -> Iterator[tuple[str, str, fl
         for _ in range(draws):
             run = RiskFederation.train(basis, cohorts, {}, lambda _: None, secure=config)
             yield from of(f"epsilon {epsilon}, {config.privacy.batches} sums", run)
-    yield from of("secure sums without noise", trained(scenario, privacy="secure-sum").trained)
+    yield from of("secure aggregation without noise", trained(scenario, privacy="secure-sum").trained)
     yield "best local model", "personal", *best_local(fed, scenario)
 
 

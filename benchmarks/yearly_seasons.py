@@ -67,7 +67,7 @@ def against_earlier_years(wide: pd.DataFrame, h: int, year: int, **windows: Any)
     rows = rows.merge(long(sum(wide.shift(year * back) for back in YEARS) / len(YEARS), "earlier"))
     ahead = rows["ds"] - rows["cutoff"]
     return (
-        f"1 to {h} rows ahead {with_interval(rows, 'earlier', h)}, exactly {h} rows ahead "
+        f"horizons 1 to {h} {with_interval(rows, 'earlier', h)}, horizon {h} "
         f"{ratio(rows[ahead == ahead.max()], 'earlier'):.2f}, coverage {covered(rows):.2f}"
     )
 
@@ -88,7 +88,7 @@ def with_six_months(wide: pd.DataFrame, h: int, half_year: int, stride: int, ori
             band = {f"ledgerfed-lo-{LEVEL}": lower, f"ledgerfed-hi-{LEVEL}": upper}
             found.append(pd.DataFrame(columns | band))
     rows = pd.concat(found).merge(long(wide))
-    return f"1 to {h} rows ahead {with_interval(rows, 'alone', h)}, coverage {covered(rows):.2f}"
+    return f"horizons 1 to {h} {with_interval(rows, 'alone', h)}, coverage {covered(rows):.2f}"
 
 
 def say(line: str) -> None:
@@ -107,7 +107,7 @@ def main() -> None:
     say("over the mean of the three previous years")
     say(f"  illness: {against_earlier_years(illness, 7, 52, n_windows=weeks, step_size=1)}")
     say(f"  railway: {against_earlier_years(railway().iloc[-2557:], 30, 364, n_windows=25, step_size=29)}")
-    say("with six months of rows, over the member alone")
+    say("with six months of rows, over the local forecast")
     say(f"  illness: {with_six_months(illness, 7, 26, stride=2, origins=26)}")
     say(f"  railway: {with_six_months(railway().iloc[-1826:], 30, 182, stride=30, origins=12)}")
 

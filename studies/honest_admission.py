@@ -48,7 +48,14 @@ MIXED: Final = (
     "arima",
 )
 FAMILIES: Final = ((AUTO,), EXACT, MIXED)
-HEADER: Final = "kind", "honest refused", "light", "rounds aborted", "sign flip refused", "free rider refused"
+HEADER: Final = (
+    "kind",
+    "honest rejected",
+    "light",
+    "rounds aborted",
+    "sign flip rejected",
+    "free rider rejected",
+)
 Tally = Counter[tuple[str, str]]
 """How often an honest member, an attacker or a round had which fate."""
 

@@ -13,7 +13,7 @@ import ledgerfed as lf
 from ledgerfed.datasets.transit import load_transit
 
 SEEDS, ROWS, WINDOWS, HORIZON = (101, 102, 103), 300, 20, 7
-_HEADER = "case", "RMSE, h = 1", "without", "RMSE, h = 7", "without", "80 %, h = 1", "80 %, h = 7", "refused"
+_HEADER = "case", "RMSE, h = 1", "without", "RMSE, h = 7", "without", "80 %, h = 1", "80 %, h = 7", "rejected"
 
 
 def generated(seed: int, persistence: float, useless: int = 0) -> pd.DataFrame:

@@ -26,7 +26,7 @@ from ledgerfed.tasks.risk.simulation.comparison import HeldOut
 from ledgerfed.tasks.risk.simulation.federation import CENTRALIZED, FEDERATED, LOCAL
 
 HEAD: Final = (
-    *("scenario", "rounds to converge", "bytes a member and round", "error / alone", "error / centralized"),
+    *("scenario", "rounds to converge", "bytes a member and round", "error / local", "error / centralized"),
     *("error / best local model", "members that gain", "worst member"),
 )
 LEGEND: Final = (
@@ -34,8 +34,8 @@ LEGEND: Final = (
     "bytes: the payload of a member's update",
     "error: RMSE of forecasts, log loss of risks; the 95 % confidence interval is in brackets, and bold "
     "excludes 1; one table gives none",
-    "members that gain, worst member: the share whose measured error is smaller than alone, and the largest "
-    "error / alone",
+    "members that gain, worst member: the share whose measured error is smaller than their local one, and "
+    "the largest error / local",
 )
 
 

@@ -45,8 +45,8 @@ def report(count: int, rounds: int) -> Iterator[tuple[str, str]]:
     admitted = [hostile_share(members, outcome) for outcome in outcomes]
     yield "hostile updates admitted", f"{sum(n for n, _ in admitted)} of {len(members.hostile) * rounds}"
     yield "their largest share of the weight", f"{max(share for _, share in admitted):.2%}"
-    yield "honest updates refused", f"{sum(honest_refused(members, o) for o in outcomes)}"
-    yield "error together, alone = 1", f"{error(members, outcomes[-1].model):.3f}"
+    yield "honest updates rejected", f"{sum(honest_refused(members, o) for o in outcomes)}"
+    yield "federated error, local = 1", f"{error(members, outcomes[-1].model):.3f}"
 
     costs, committee = measure(members, outcomes), members.config.committee
     yield "processor seconds of a member", f"{costs.training + costs.reading:.2f}"

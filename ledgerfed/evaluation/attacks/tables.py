@@ -10,7 +10,7 @@ from typing import Final
 
 from ledgerfed.evaluation.attacks.summary import GROWTH, MEASURES, Record, by_scenario, tolerated, total
 
-_COUNTS: Final = ("aborted rounds", "honest refused", "Byzantine admitted")
+_COUNTS: Final = ("aborted rounds", "honest rejected", "Byzantine admitted")
 _RATIOS: Final = ("forecast MSE", "global model MSE", "FedAvg MSE")
 _DIVERGES: Final = 1000
 """A ratio of errors from which on its digits say nothing."""
