@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
@@ -18,6 +18,8 @@ from support.founding_settings import DECISIONS
 from typer.main import get_command
 
 from ledgerfed.cli.app import EPILOG, app
+from ledgerfed.cli.examples import description_in, examples_in
+from ledgerfed.cli.help_layout import SECTIONS, summary_of
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
 from ledgerfed.membership.settings_file import write_founder
@@ -27,12 +29,15 @@ from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 PAGE: Final = ROOT / "docs" / "reference" / "commands.md"
+WIDTH: Final = 80
+"""The columns of an example."""
 HEAD: Final = """\
-# Reference
+# Commands and settings
 
 Made from the program: `python scripts/reference_page.py` writes it. For Python see [python.md](python.md).
 
-Every command has `--json` for programs. An error is one line. EPILOG
+Every command has `--help`, and `--json` for programs; `ledgerfed --version` prints the version. \
+An error is one line. EPILOG
 
 ## Commands
 """
@@ -54,25 +59,44 @@ ENVIRONMENT: Final = """
 
 def page() -> str:
     """Return the whole page."""
-    commands = "".join(_commands(get_command(app), "ledgerfed"))
-    return HEAD.replace("EPILOG", EPILOG) + commands + _decisions() + ENVIRONMENT + _resources()
+    commands = get_command(app).commands
+    parts = [HEAD.replace("EPILOG", EPILOG), *_overview(commands)]
+    for heading, names in SECTIONS.items():
+        parts.append(f"\n## {heading}\n")
+        parts += (part for name in names for part in _commands(commands[name], f"ledgerfed {name}"))
+    return "".join(parts) + _decisions() + ENVIRONMENT + _resources()
+
+
+def _overview(commands: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the list of `ledgerfed --help`, with a link to each command."""
+    for heading, names in SECTIONS.items():
+        yield f"\n| {heading} | |\n|---|---|\n"
+        for name in names:
+            yield f"| [`{name}`](#ledgerfed-{name}) | {summary_of(commands[name])} |\n"
 
 
 def _commands(command: Any, name: str) -> Iterator[str]:
-    """Yield a section for a command, or for each of a group."""
+    """Yield a section for a command, or for a group and each of its commands."""
     if command.hidden:
         return
-    if hasattr(command, "commands"):
-        for word, below in command.commands.items():
-            yield from _commands(below, f"{name} {word}")
-        return
-    shown = [p for p in command.params if not p.hidden]
+    below = getattr(command, "commands", {})
+    yield f"\n{'#' * (len(name.split()) + 1)} {name}\n\n{description_in(command.help)}\n"
+    if not below or command.invoke_without_command:
+        yield from _use(command, name)
+    for word, inner in below.items():
+        yield from _commands(inner, f"{name} {word}")
+
+
+def _use(command: Any, name: str) -> Iterator[str]:
+    """Yield a command's examples, its usage and the table of its parameters."""
+    examples = ("\n".join(example.lines(WIDTH)) for example in examples_in(command.help))
+    yield "\n```sh\n" + "\n\n".join(examples) + "\n```\n"
+    shown = [p for p in command.params if not p.hidden and p.name != "as_json"]
     arguments = [p for p in shown if p.param_type_name == "argument"]
-    usage = " ".join([name, *map(_spelled, arguments), "[options]"])
-    yield f"\n### {name}\n\n`{usage}`\n\n{command.help}\n\n| | |\n|---|---|\n"
+    if shown:
+        yield f"\nUsage: `{' '.join([name, *map(_spelled, arguments), '[options]'])}`\n\n| | |\n|---|---|\n"
     for parameter in shown:
-        if parameter.name != "as_json":
-            yield f"| `{_spelled(parameter)}` | {parameter.help}{_default(parameter.default)} |\n"
+        yield f"| `{_spelled(parameter)}` | {parameter.help}{_default(parameter.default)} |\n"
 
 
 def _spelled(parameter: Any) -> str:

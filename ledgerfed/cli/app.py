@@ -12,7 +12,7 @@ from typing import Annotated, Any
 import typer
 from typer.main import get_command
 
-from ledgerfed.cli import options
+from ledgerfed.cli import options, print_version
 from ledgerfed.cli.audit import audit_app
 from ledgerfed.cli.backup import backup, restore
 from ledgerfed.cli.chain import chain_app
@@ -20,6 +20,7 @@ from ledgerfed.cli.config import config_app, owner_app
 from ledgerfed.cli.demo import demo
 from ledgerfed.cli.evaluate import evaluate
 from ledgerfed.cli.forecast import accuracy, forecast
+from ledgerfed.cli.help_layout import lay_out
 from ledgerfed.cli.init import init
 from ledgerfed.cli.invite import invite
 from ledgerfed.cli.join import join
@@ -55,13 +56,9 @@ EPILOG = (
 )
 app = typer.Typer(
     name="ledgerfed",
-    help=(
-        "Decentralized federated learning for forecasts, risk models, neural networks and statistics. "
-        "A Byzantine fault tolerant committee "
-        "verifies the updates, and a smart contract on an Ethereum-compatible blockchain records each round."
-    ),
     epilog=EPILOG,
     no_args_is_help=True,
+    context_settings={"help_option_names": ["--help", "-h"]},
     pretty_exceptions_enable=False,
     add_completion=True,
     rich_markup_mode=None,  # with frames and colours, help takes twice as long
@@ -100,6 +97,9 @@ def devnet(
 ) -> None:
     """Run an Ethereum-compatible development chain.
 
+    A federation needs none: by default the founder's node embeds one. For a production chain, see
+    `ledgerfed chain`.
+
     Example: ledgerfed devnet --dir chain --port 8545
     """
     from chain_devnet.cli import run as run_devnet
@@ -110,9 +110,11 @@ def devnet(
 
 @app.command()
 def version(as_json: options.AsJson = False) -> None:
-    """Print the versions of the program, and of all that it stores.
+    """Print the versions of the program and its file formats.
 
-    It opens what has these versions or earlier ones.
+    It opens files of these versions or earlier ones. `ledgerfed --version` prints only the program's.
+
+    Example: ledgerfed version --json
     """
     from importlib.metadata import version as version_of
 
@@ -129,8 +131,36 @@ def version(as_json: options.AsJson = False) -> None:
     )
 
 
+def _end_with_version(is_asked: bool) -> None:
+    if is_asked:
+        print_version()
+        raise typer.Exit
+
+
+def _program(
+    _version: Annotated[
+        bool,
+        typer.Option(
+            "--version", callback=_end_with_version, is_eager=True, help="Show the version and exit."
+        ),
+    ] = False,
+) -> None:
+    """Decentralized, multimodal federated learning for statistics, risk models, forecasts and neural
+    networks. A Byzantine fault tolerant committee verifies the updates, and a smart contract on an
+    Ethereum-compatible blockchain records each round.
+
+    Example: ledgerfed demo  # See it work on public data
+
+    Example: ledgerfed simulate your-table.csv -o forecasts.csv  # Try it on your own table
+
+    Example: ledgerfed study propose --help  # See a command's options and examples
+    """
+
+
 add_released_spellings(app)
 add_study_option(app)
+app.callback()(_program)
+lay_out(app)
 _TyperError: Any = [kind for kind in typer.BadParameter.__mro__ if hasattr(kind, "format_message")][-1]
 """The root of typer's errors: its own, or click's under the older typer that Flower requires."""
 

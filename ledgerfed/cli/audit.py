@@ -30,7 +30,9 @@ _WRITTEN: Final = "wrote {} of {} shards"
 _QUIET_SECONDS: Final = 5.0
 """Between two lines of progress, and before the first."""
 
-audit_app = typer.Typer(no_args_is_help=True, help="Export audit bundles, and verify them offline.")
+audit_app = typer.Typer(
+    no_args_is_help=True, help="Write audit reports and bundles, and verify them offline."
+)
 Authority = Annotated[
     str | None,
     typer.Option("--time-stamp", help="A time-stamping authority (RFC 3161) by URL: it signs when this was."),
@@ -102,11 +104,17 @@ def audit_verify(
     ] = None,
     earlier: Earlier = None,
 ) -> None:
-    """Verify an audit bundle offline. Exit 0 only if every step holds, 3 if one fails.
+    """Verify an audit bundle offline.
 
-    A value that you give and that cannot be checked fails, too.
+    The exit code is 0 only if every step holds, and 3 if one fails. A value that you give and that cannot be
+    checked fails, too.
+
+    It needs only the bundle, which a member writes with `ledgerfed audit export` or `ledgerfed audit report`.
+
+    Example: ledgerfed audit verify bundle.zip  # Replay the whole history
 
     Example: ledgerfed audit verify bundle.zip --genesis 0x… --block 0x…
+    # Also tie it to two hashes that you know from elsewhere
     """
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # read when it is loaded: processes share the work
     from ledgerfed.audit.bundle import open_archive
@@ -307,7 +315,9 @@ def audit_export(
     as_json: options.AsJson = False,
     earlier: Earlier = None,
 ) -> None:
-    """Write the audit bundle, read afresh from the workspace's chain.
+    """Write the audit bundle, read afresh from the chain.
+
+    The bundle is for `ledgerfed audit verify`. `ledgerfed audit report` writes it with a report for people.
 
     Example: ledgerfed audit export --dir ledgerfed-demo -o bundle.zip
     """
@@ -367,7 +377,7 @@ def audit_report(
     With -o events.csv (or .xlsx, .json, .parquet) it is a table with a row for each event of the ledger.
 
     This command trusts the chain's endpoint. Readers of the report need not: they get the audit bundle
-    beside the report, and the command that verifies it.
+    beside the report, and the command that verifies it. `ledgerfed audit export` writes the bundle alone.
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """

@@ -28,7 +28,12 @@ if TYPE_CHECKING:
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.runtime.members.governance import Announcement, ChangeOutcome
 
-config_app = typer.Typer(no_args_is_help=True, help="Show the rules, or change them between rounds.")
+config_app = typer.Typer(
+    no_args_is_help=True,
+    help="Show the shared rules, or change them between rounds.\n\n"
+    "They hold for all members. `ledgerfed terms` shows those that limit disclosure, and `ledgerfed policy` "
+    "your site's own limits.",
+)
 owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, or end it.")
 
 
@@ -233,7 +238,10 @@ def owner_propose(
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Name who may take over as owner. `ledgerfed key show` prints a member's address.
+    """Name who may take over as owner, by address.
+
+    The owner runs this, and the successor `ledgerfed owner accept`. `ledgerfed key show` prints a member's
+    address. Without the owner's consent, use `ledgerfed owner replace`.
 
     Example: ledgerfed owner propose 0x…
     """

@@ -38,10 +38,11 @@ STEPS = ("commit", "open", "score", "reveal", "certify")
 
 def demo(
     directory: Annotated[
-        Path, typer.Option("--dir", help="Where the demonstration leaves its files.", file_okay=False)
+        Path, typer.Option("--workspace", "--dir", help="Where the demo leaves its files.", file_okay=False)
     ] = options.DEMO,
     seed: Annotated[
-        int, typer.Option(min=0, max=(1 << 64) - 1, help="Decides keys, attackers, noise and clinics.")
+        int,
+        typer.Option(min=0, max=(1 << 64) - 1, help="Decides keys, Byzantine members, noise and clinics."),
     ] = 0,
     rounds: Annotated[
         int | None,
@@ -71,7 +72,13 @@ def demo(
     Eight railway stations forecast their riders and six clinics predict their patients' risks, both with
     Byzantine members. Four clinics fit a Cox model under secure aggregation.
 
-    Example: ledgerfed demo --seed 7 --dir /tmp/federation
+    Everything runs on this machine. To try your own tables, use `ledgerfed simulate`.
+
+    Example: ledgerfed demo  # All three federations
+
+    Example: ledgerfed demo --task risk --details  # One of them, with its rounds and each step of the audit
+
+    Example: ledgerfed demo --seed 7 --workspace demo-7  # Other Byzantine members, in a workspace of its own
     """
     from ledgerfed.evaluation.demo import find_scenario
 

@@ -41,13 +41,18 @@ def evaluate(
         ),
     ] = False,
 ) -> None:
-    """Measure the federated gain on public data.
+    """Benchmark ledgerfed on the public data that it ships.
 
-    For forecasts and risks: rounds to converge, bytes, errors against local and centralized, and fairness.
+    For forecasts and risks it measures the rounds to converge, the bytes sent, federated errors against the
+    local and centralized baselines, and fairness. It takes some minutes, and goes on where it was
+    interrupted.
 
-    It takes some minutes, and goes on where it was interrupted.
+    It reads none of your data. `ledgerfed compare` measures on your tables, and `ledgerfed accuracy` scores
+    a real node's past forecasts.
 
-    Example: ledgerfed evaluate riders
+    Example: ledgerfed evaluate riders  # Forecasts of the railway stations' riders
+
+    Example: ledgerfed evaluate --attacks --quick  # A short run with Byzantine members
     """
     if attacks:
         from ledgerfed.evaluation.attacks.report import evaluate_attacks, report_lines

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 def forecast(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     horizon: Annotated[
-        int | None, typer.Option(help="How many steps ahead; default: the federation's.")
+        int | None, typer.Option(help="The forecast horizon in time steps; default: the federation's.")
     ] = None,
     level: Annotated[
         list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
@@ -41,14 +41,20 @@ def forecast(
         int | None, typer.Option(min=1, help="How many processes forecast; default: by series and cores.")
     ] = None,
 ) -> None:
-    """Forecast all series of a member.
+    """Forecast your series, with prediction intervals.
 
     It uses the member's table and modalities as they are now, and the last certified global model. A file
     that --modality names replaces the member's own of that name.
 
     Run it where the member's node runs, or ran; it needs neither the node nor the chain.
 
-    Example: ledgerfed forecast --dir ledgerfed-node --horizon 7 --level 80
+    For the risks of patients or machines, use `ledgerfed predict`. To forecast a table without a federation
+    of real nodes, use `ledgerfed simulate`.
+
+    Example: ledgerfed forecast --horizon 7 --level 80
+    # The next 7 time steps, with the 80 % prediction interval
+
+    Example: ledgerfed forecast --study visits -o forecasts.csv  # One study of a consortium, into a file
     """
     from ledgerfed.forecasting.frame import TIME, for_people, forecast_columns
     from ledgerfed.forecasting.network import TRANSFORMER
@@ -113,9 +119,13 @@ def accuracy(
     series: options.OneSeries = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Compare past forecasts with the actual values.
+    """Score your node's past forecasts against actual values.
 
-    Their errors stand beside those of the member's local model and of the seasonal naive forecast.
+    It shows the federated errors by horizon, beside the member's local model and the seasonal naive
+    baseline.
+
+    Before a node runs, `ledgerfed compare` measures on your tables, and `ledgerfed evaluate` on public
+    data. `ledgerfed model` scores a risk model.
 
     Example: ledgerfed accuracy --dir ledgerfed-node
     """

@@ -30,29 +30,43 @@ def init(
     as_json: options.AsJson = False,
     **given: Unpack[InitKeywords],
 ) -> None:
-    """Profile your table, and write federation.toml.
+    """Write the settings of a new consortium or federation.
 
-    The file holds the federation's settings, as the table suggests them. Edit it before `ledgerfed up`.
+    The founder runs this once; partners run `ledgerfed join`. It writes federation.toml, which you can edit
+    before `ledgerfed up`.
 
-    Example: ledgerfed init --consortium --name liver --members 7 --address north.example:443
+    With --consortium, members connect once, and then run any number of studies with `ledgerfed study
+    propose`. Without it, the federation has one task, with the settings that your table suggests.
 
-    Example: ledgerfed init north.csv --target riders
+    Here --horizon is the time within which a risk model predicts an event. A forecast's horizon, in time
+    steps, is a setting in the file and an option of `ledgerfed forecast`.
 
-    Example: ledgerfed init north.csv --target riders --modality weather=weather.csv
-
-    Example: ledgerfed init receipts.csv --freq D --agg sum --country DE
-
-    Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --publish-units
-
-    Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --privacy secure-sum
-
-    Example: ledgerfed init trial.csv --task risk --target died --predictors age,sex --publish-units
+    Example: ledgerfed init --consortium --name liver --members 7 --address north.example:443  # A consortium
 
     Example: ledgerfed init patients.csv --task statistics --members 7
+    # Table 1, survival curves and regressions
 
-    Example: ledgerfed init --client client.py:make_client --option data=north.csv
+    Example: ledgerfed init trial.csv --task risk --target died --predictors age,sex --publish-units
+    # Risks from one table
+
+    Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --publish-units
+    # Risks from a further modality
+
+    Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --privacy secure-sum
+    # The same under secure aggregation
+
+    Example: ledgerfed init north.csv --target riders  # Forecasts
+
+    Example: ledgerfed init north.csv --target riders --modality weather=weather.csv
+    # Forecasts with a further modality
+
+    Example: ledgerfed init receipts.csv --freq D --agg sum --country DE
+    # Forecasts of daily sums, with public holidays
 
     Example: ledgerfed init north.csv --target riders --client transformer
+    # Forecasts by the built-in Transformer
+
+    Example: ledgerfed init --client client.py:make_client --option data=north.csv  # Your own neural network
     """
     from ledgerfed.commands.founding import write_settings_of
 

@@ -23,7 +23,7 @@ def invite(
     door: Annotated[
         str | None,
         typer.Option(
-            help="Partner: HOST:PORT where invitees ask, from now on; default: --listen's one port, or + 1."
+            help="Partner: HOST:PORT of your join endpoint from now on; default: --listen's one port, or + 1."
         ),
     ] = None,
     one_port: Annotated[
@@ -33,11 +33,13 @@ def invite(
 ) -> None:
     """Print the command by which an invitee joins.
 
-    After the founding any member can invite. Its node must run, and the invitee must reach its door.
+    After the founding any member can invite. Its node must run, and the invitee must reach its join
+    endpoint (--door).
 
-    Example: ledgerfed invite south
+    Example: ledgerfed invite south  # Invite a new member
 
     Example: ledgerfed invite west --new-key --door south.example:9101
+    # As a partner, invite a member that has lost its key
     """
     from ledgerfed.membership.invitees import GuestBook
     from ledgerfed.pins import split_pin

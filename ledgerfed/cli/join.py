@@ -33,17 +33,21 @@ def join(
     as_json: options.AsJson = False,
     **given: Unpack[JoinKeywords],
 ) -> None:
-    """Join a federation with your own table or client.
+    """Join a consortium or federation by invitation.
 
-    It checks the table, makes a key, asks for admission and runs the node. Later, `ledgerfed up` resumes.
+    It checks your table or client, makes a key, asks for admission and runs the node. Later, `ledgerfed up`
+    resumes.
 
     A consortium takes no table: each of its studies gets one with `ledgerfed study approve`.
 
-    Example: ledgerfed join lf1.… --data south.csv
+    Example: ledgerfed join lf1.…  # A consortium; lf1.… stands for your invitation
 
-    Example: ledgerfed join lf1.… outcomes.csv --modality labs=labs.csv
+    Example: ledgerfed join lf1.… --data south.csv  # A federation that forecasts
+
+    Example: ledgerfed join lf1.… outcomes.csv --modality labs=labs.csv  # One that predicts risks
 
     Example: ledgerfed join lf1.… --client client.py:make_client --option data=south.csv
+    # One that trains a neural network
     """
     from ledgerfed.commands.node import invites_to_consortium, node_to_join
 

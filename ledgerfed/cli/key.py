@@ -24,6 +24,9 @@ def show(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: optio
 
     That is how founded.json names a member. In a new directory, a key is made.
 
+    This key signs the node's messages. `ledgerfed key reader` issues keys for the REST API, and
+    `ledgerfed chain key` makes that of a Besu validator.
+
     Example: ledgerfed key show --dir ledgerfed-node
     """
     from ledgerfed.network.tls import TlsKey

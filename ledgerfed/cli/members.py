@@ -32,6 +32,8 @@ def approve(
 
     An invitee with a member's name gets that member's place, in place of a lost key.
 
+    This admits members. To take part in a study, use `ledgerfed study approve`.
+
     Example: ledgerfed approve south
     """
     from ledgerfed.membership.ballot_box import in_words
@@ -67,9 +69,13 @@ def remove(
         bool, typer.Option("--halt", help="Remove it even if a plan of statistics then halts for good.")
     ] = False,
 ) -> None:
-    """Remove a member as the owner, or vote for it.
+    """Remove a member, or vote for its removal.
 
+    The owner removes it; run by another member, this is a vote.
     Its past updates stay in the global model. The others' nodes go on without a restart.
+
+    To withdraw a patient, use `ledgerfed withdraw`; to take your own site out of one study,
+    `ledgerfed study leave`.
 
     Example: ledgerfed remove south
     """
@@ -87,6 +93,8 @@ def motions(
     as_json: options.AsJson = False,
 ) -> None:
     """List the changes that wait for votes, or withdraw a vote.
+
+    A motion changes members, keys, rules or the owner. Proposed studies are in `ledgerfed study list`.
 
     Example: ledgerfed motions
     """

@@ -46,7 +46,7 @@ def models(
     ] = None,
     series: options.OneSeries = None,
     horizon: Annotated[
-        int | None, typer.Option(help="For how many steps ahead; default: the federation's, or 7.")
+        int | None, typer.Option(help="The forecast horizon in time steps; default: the federation's, or 7.")
     ] = None,
     as_json: options.AsJson = False,
     jobs: Jobs = None,
@@ -80,24 +80,27 @@ def models(
         ),
     ] = False,
 ) -> None:
-    """List the model families, and show which were selected.
+    """List forecasting models, or export a certified model.
 
-    For a node's directory or for tables, it shows each series' models with their weights, validation errors
-    and parameters. The node may be running. The options from --family on are for tables. For a network it
-    lists the certified models, and exports their weights or your metrics. For risks it exports the global
-    model.
+    It lists the model families. For a node's directory or for tables, it shows each series' selected models
+    with their weights, validation errors and parameters. The node may be running. The options from --family
+    to --sheet are for tables.
 
-    Example: ledgerfed models
+    For a network it lists the certified models, and exports their weights or your metrics. It also exports
+    a risk model; to read one, use `ledgerfed model`.
+
+    Example: ledgerfed models  # The model families
 
     Example: ledgerfed models --dir ledgerfed-node --series north
+    # The models that your node selected for a series
 
-    Example: ledgerfed models shops.csv --horizon 14
+    Example: ledgerfed models shops.csv --horizon 14  # The models that a table would get
 
-    Example: ledgerfed models --export weights.safetensors
+    Example: ledgerfed models --export weights.safetensors  # A network's last certified weights
 
-    Example: ledgerfed models --history --export metrics.csv
+    Example: ledgerfed models --history --export metrics.csv  # A network's metrics by round
 
-    Example: ledgerfed models --export model.json --round 5
+    Example: ledgerfed models --export model.json --round 5  # The risk model of round 5
     """
     from ledgerfed.membership.modality_tables import named_places
 

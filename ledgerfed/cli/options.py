@@ -38,9 +38,8 @@ Task = Annotated[
         help="forecast: a series' next values; risk: the probability of an event; network: a --client."
     ),
 ]
-Privacy = Annotated[
-    str, typer.Option(help="open: members read each other's updates; secure-sum: they learn only sums.")
-]
+PRIVACY_HELP = "open: members read each other's updates; secure-sum: secure aggregation opens only their sum."
+Privacy = Annotated[str, typer.Option(help=PRIVACY_HELP)]
 Modalities = Annotated[list[str] | None, flag(InitKeywords, "modalities")]
 Predictors = Annotated[list[str] | None, flag(PredictorKeywords, "predictors")]
 Categories = Annotated[list[str] | None, flag(PredictorKeywords, "categories")]
@@ -64,7 +63,7 @@ Tables = Annotated[
         help="CSV, Excel or Parquet: one file with all series, or one for each; none: an example."
     ),
 ]
-RowsAhead = Annotated[int, typer.Option(help=f"How many steps ahead to forecast, 1 to {MOST_HORIZON}.")]
+RowsAhead = Annotated[int, typer.Option(help=f"The forecast horizon in time steps, 1 to {MOST_HORIZON}.")]
 Picture = Annotated[Path | None, typer.Option("--plot", help="Write a plot (PNG, SVG or PDF) to this file.")]
 ChainFound = Annotated[
     str | None, typer.Option(help="The chain's JSON-RPC URL; default: the last one, or the embedded devnet.")
@@ -77,9 +76,10 @@ Workspace = Annotated[
     Path,
     typer.Option(
         "--dir",
+        "--workspace",
         default_factory=lambda: DEFAULT_NODE if DEFAULT_NODE.exists() else DEMO,
         show_default=f"{DEFAULT_NODE} if it is there, else {DEMO}",
-        help="The directory of a node, or of the demonstration.",
+        help="A node's directory, or the workspace of the demo or a simulation.",
         file_okay=False,
     ),
 ]

@@ -25,6 +25,9 @@ def policy(
     They stand in policy.toml in your node's directory. The answer lists the studies that have your data,
     with their epsilon and the limits that they break.
 
+    Your site alone sets its policy. `ledgerfed terms` shows what it has agreed to disclose, and
+    `ledgerfed config` the rules that all members share.
+
     Example: ledgerfed policy
     """
     if context.invoked_subcommand is not None:

@@ -44,14 +44,21 @@ def predict(
         int | None, typer.Option("--round", min=0, help="Use the model of this round; default: the last.")
     ] = None,
 ) -> None:
-    """Rank a member's patients or machines by risk, with reasons.
+    """Rank your patients or machines by risk, with reasons.
 
     It uses the last certified model or that of --round, and the files that --modality names, or else the
     member's own. A value far from the model's range is named in its row.
 
     Run it where the member's node runs, or ran; it needs neither the node nor the chain.
 
+    For the next values of a time series, use `ledgerfed forecast`. `ledgerfed model` shows the risk model
+    itself.
+
     Example: ledgerfed predict cases.csv --modality labs=today.csv --top 10
+    # The ten highest risks, with today's laboratory values
+
+    Example: ledgerfed predict --study sepsis -o risks.csv
+    # All your patients in one study of a consortium, into a file
     """
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.tables.read import files_of
@@ -93,9 +100,12 @@ def model(
     ] = risk_text.SHOWN,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show a risk model: odds ratios, rounds, and your gain.
+    """Show the risk model: odds ratios, rounds, and your gain.
 
-    The gain is your local model against the federated one, on your own held-out patients or machines.
+    The gain compares the federated model with your local one, on your own held-out patients or machines.
+
+    `ledgerfed predict` applies this model. `ledgerfed models` exports it, and lists forecasting models and
+    a network's. For the regressions of a statistics study, use `ledgerfed results`.
 
     Example: ledgerfed model --dir ledgerfed-node
     """

@@ -20,7 +20,7 @@ def pretrained(
     ] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Download Chronos-2 (478 MB) for the ensemble.
+    """Download the forecasting model Chronos-2 (478 MB).
 
     Chronos-2 is Amazon's zero-shot foundation model. From then on it makes half of each forecast on
     this machine. It only reads your rows here, and sends nothing.

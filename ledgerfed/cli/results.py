@@ -28,7 +28,12 @@ def results(
     name: Annotated[str | None, typer.Argument(help="One analysis of the plan; default: all.")] = None,
     directory: Annotated[
         Path | None,
-        typer.Option("--dir", help=f"A node's directory; default: {options.DEFAULT_NODE}.", file_okay=False),
+        typer.Option(
+            "--dir",
+            "--workspace",
+            help=f"A node's directory, or a simulation's workspace; default: {options.DEFAULT_NODE}.",
+            file_okay=False,
+        ),
     ] = None,
     bundle: Annotated[
         Path | None, typer.Option(help="An audit bundle instead, which is verified first.", dir_okay=False)
@@ -44,11 +49,16 @@ def results(
     ] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show a study's Table 1, survival curves and fits.
+    """Show a statistics study: Table 1, survival curves, fits.
 
     An analysis that failed has its reason and remedy. A plug-in's totals are shown as plain numbers.
 
-    Example: ledgerfed results --dir ledgerfed-node --csv tables
+    Other tasks have their own commands: `ledgerfed model` and `ledgerfed predict` for risks, `ledgerfed
+    forecast` for forecasts, and `ledgerfed models` for networks.
+
+    Example: ledgerfed results --dir ledgerfed-node --csv tables  # All analyses, each also as a CSV file
+
+    Example: ledgerfed results --bundle bundle.zip  # The results in an audit bundle, without a node
     """
     from ledgerfed.measures.study_text import summary_lines
     from ledgerfed.replay.words import namer

@@ -81,7 +81,11 @@ def serve(
     For a member's directory, the dashboard also shows that member's forecasts or risks. Each study is
     served under /studies/NAME/.
 
-    Example: ledgerfed serve --dir ledgerfed-node --open
+    It takes no part in rounds; `ledgerfed up` runs the node.
+
+    Example: ledgerfed serve --workspace ledgerfed-demo --open  # The demo's dashboard
+
+    Example: ledgerfed serve --dir ledgerfed-node --open  # Your node's dashboard
     """
     from ledgerfed_api.access import is_known_host
 

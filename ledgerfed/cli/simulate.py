@@ -28,7 +28,10 @@ def simulate(
     files: options.Tables = None,
     horizon: Annotated[
         str | None,
-        typer.Option(help="Steps ahead to forecast; default: 7. Risk: a time such as '30 days', for a log."),
+        typer.Option(
+            help="Forecasts: the horizon in time steps; default: 7. "
+            "Risk: for an event log, the time within which an event counts, such as '30 days'."
+        ),
     ] = None,
     level: Annotated[
         list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
@@ -38,12 +41,18 @@ def simulate(
     series: options.SeriesColumn = None,
     hostile: Annotated[
         list[str] | None,
-        typer.Option(help="MEMBER=ATTACK makes a member Byzantine: 'sign flip' or 'free rider'; repeatable."),
+        typer.Option(
+            "--byzantine",
+            "--hostile",
+            metavar="MEMBER=ATTACK",
+            help="Forecasts: make a member Byzantine, by 'sign flip' or 'free rider'; repeatable.",
+        ),
     ] = None,
     rounds: Annotated[
         int | None,
         typer.Option(
-            min=1, help="How many rounds; default: an app's own, and 2 or up to 4 secure sums for forecasts."
+            min=1,
+            help="How many rounds; default: an app's own; for forecasts 2, or up to 4 with secure-sum.",
         ),
     ] = None,
     output: Annotated[
@@ -59,7 +68,9 @@ def simulate(
     modality: options.Modalities = None,
     member_col: Annotated[
         str | None,
-        typer.Option(help="The column that names the member; default: each series is one. Risk: member."),
+        typer.Option(
+            help="The column that names the member; default: each series is one, or for risks `member`."
+        ),
     ] = None,
     cases: Annotated[
         Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
@@ -75,18 +86,19 @@ def simulate(
     family: options.Families = None,
     privacy: Annotated[
         str | None,
-        typer.Option(help="open, the default: members read each other's updates; secure-sum: only sums."),
+        typer.Option(help=f"{options.PRIVACY_HELP} Default: open."),
     ] = None,
     epsilon: Annotated[
         float | None,
-        typer.Option(help="Risk: a patient's budget of differential privacy; implies secure sums."),
+        typer.Option(help="Risk: a patient's differential privacy budget; implies secure aggregation."),
     ] = None,
     delta: Annotated[float | None, typer.Option(help="Risk: the delta that goes with --epsilon.")] = None,
     predictors: options.Predictors = None,
     categories: options.Categories = None,
     min_events: options.MinEvents = None,
     ridge: Annotated[
-        float | None, typer.Option(help="Risk: the ridge penalty, 0 for inference; default: by vote.")
+        float | None,
+        typer.Option(help="Risk: the ridge penalty, 0 for inference; default: the members vote."),
     ] = None,
     client: Annotated[
         str | None,
@@ -102,21 +114,35 @@ def simulate(
         ),
     ] = None,
     rule: Annotated[str | None, typer.Option(help="App: the aggregation rule, in place of its own.")] = None,
-    top_k: Annotated[float | None, typer.Option(help="App: the share of differences to send.")] = None,
+    top_k: Annotated[
+        float | None, typer.Option(help="App: top-k sparsification, the share of an update to send.")
+    ] = None,
 ) -> None:
-    """Simulate federated learning on your own tables.
+    """Simulate a federation on your own tables.
 
-    Every series belongs to a member of a federation on this machine.
+    All members run on this machine. It prints their forecasts or risks, and compares local with federated
+    errors. For forecasts, each series is by default a member. Statistics are simulated in Python, with
+    ledgerfed.simulate_statistics.
 
-    Prints each member's forecast, and the errors of its local and its federated forecasts.
+    `ledgerfed compare` adds stronger baselines to the forecasts. `ledgerfed up --simulate` runs real nodes
+    instead, each in its own process.
 
     Example: ledgerfed simulate north.csv south.csv east.csv west.csv --horizon 7 --plot forecasts.png
+    # Forecasts for the next 7 time steps
 
-    Example: ledgerfed simulate outcomes.csv --task risk --modality labs=labs.csv --member-col hospital
+    Example: ledgerfed simulate shops.csv --byzantine "west=sign flip"  # Forecasts with a Byzantine member
 
     Example: ledgerfed simulate trial.csv --task risk --target died --member-col site --predictors age,sex
+    # Risks from one table
+
+    Example: ledgerfed simulate outcomes.csv --task risk --modality labs=labs.csv --member-col hospital
+    # Risks from a further modality
+
+    Example: ledgerfed simulate events.csv --task risk --modality labs=labs.csv --horizon "30 days"
+    # The risk of an event within 30 days, from an event log
 
     Example: ledgerfed simulate --client path/to/flower-app --members 10 -o weights.safetensors
+    # A Flower app
     """
     if client is not None:
         from ledgerfed.cli.simulate_app import simulate_app
@@ -326,15 +352,17 @@ def compare(
     family: options.Families = None,
     privacy: options.Privacy = "open",
 ) -> None:
-    """Compare federated forecasts with baselines.
+    """Compare federated forecasts of your tables with baselines.
 
-    The baselines are each member's best local model, and a centralized LightGBM on the pooled rows.
+    The baselines are each member's best local model, and a centralized LightGBM on the pooled rows. All
+    members run on this machine, as in `ledgerfed simulate`. It takes minutes.
 
-    Every series belongs to a member of a federation on this machine. It takes minutes.
+    `ledgerfed evaluate` measures on public data instead, and `ledgerfed accuracy` scores a real node's past
+    forecasts.
 
     Needs more packages: pip install statsforecast lightgbm
 
-    Example: ledgerfed compare north.csv south.csv east.csv west.csv --horizon 7 --plot worth.png
+    Example: ledgerfed compare north.csv south.csv east.csv west.csv --horizon 7 --plot errors.png
     """
     _refuse_at_once(files or (), horizon, target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places

@@ -28,13 +28,13 @@ if TYPE_CHECKING:
 
 
 statement_app = typer.Typer(
-    no_args_is_help=True, help="Sign what no ledger can prove: purpose, data, limits."
+    no_args_is_help=True, help="Sign or check a member's statement of purpose and data."
 )
 
 
 @statement_app.command("template")
 def template(as_json: options.AsJson = False) -> None:
-    """Print what to fill in.
+    """Print a statement to fill in.
 
     Example: ledgerfed statement template > statement.toml
     """
@@ -85,9 +85,9 @@ def check(
     members: options.Members = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Check whose a signed statement is. Exit 3 if it is nobody's.
+    """Check which member signed a statement.
 
-    Without a node, give the members' addresses.
+    The exit code is 3 if no member did. Without a node, give the members' addresses.
 
     Example: ledgerfed statement check statement.json --dir ledgerfed-node
     """
@@ -154,7 +154,7 @@ def show(
     rpc: Annotated[str | None, typer.Option(help="The chain's JSON-RPC URL; default: the last one.")] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show what the members say, and since when.
+    """Show the members' statements, and since when they hold.
 
     Example: ledgerfed statement show --dir ledgerfed-node
     """

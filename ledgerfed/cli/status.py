@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
-    """Show the state now, and every single point of failure.
+    """Show your node's state, and every single point of failure.
 
     It reads only the node's directory, so it also works while the node or the chain is away. In a consortium
     it lists the studies, and what waits for this site.

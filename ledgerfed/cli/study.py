@@ -53,6 +53,9 @@ def study_propose(
     The options for the task are those of `ledgerfed init`. All members see the settings. With --from, your
     files are by default those of that study; --predictors, --modality and a plan add to what it has.
 
+    Here --horizon is the time within which a risk model predicts an event. A forecast's horizon, in time
+    steps, is a setting in the file of --write and an option of `ledgerfed forecast`.
+
     Example: ledgerfed study propose sepsis outcomes.csv --task risk --purpose "Find early signs of sepsis"
 
     Example: ledgerfed study propose table1 patients.csv --task statistics --write table1.toml
@@ -138,6 +141,8 @@ def study_approve(
     It prints what `show` prints, and asks. The options for your files are those of `ledgerfed join`. Repeat
     it, also after the start, to name another place of a file; what you do not name stays.
 
+    To admit a new member to the consortium, use `ledgerfed approve`.
+
     Example: ledgerfed study approve sepsis outcomes.csv --modality labs=labs.csv
 
     Example: ledgerfed study approve sepsis --modality labs=/new/place/labs.csv
@@ -173,7 +178,8 @@ def study_decline(
 ) -> None:
     """Take no part in a study.
 
-    Until it starts, you can still approve it. Declining your own proposal withdraws it.
+    Until it starts, you can still approve it. Declining your own proposal withdraws it. After the start, use
+    `ledgerfed study leave`.
 
     Example: ledgerfed study decline sepsis --reason "Our consent form does not cover it"
     """
@@ -190,6 +196,8 @@ def study_leave(
     """Leave a study for good.
 
     Your node sends nothing more. What it has sent stays in the study's results.
+
+    Before the start, use `ledgerfed study decline`. `ledgerfed study close` ends the study for all.
 
     Example: ledgerfed study leave sepsis --reason "Our ethics approval has ended"
     """
@@ -229,7 +237,7 @@ def study_close(
     """End a study with a final bundle, or vote for it.
 
     A quorum closes a study for all; a finished one closes at once for you. Before the start, its proposer
-    withdraws it so.
+    withdraws it so. To end only your own part, use `ledgerfed study leave`.
 
     Example: ledgerfed study close sepsis -o sepsis.zip --erase
     """

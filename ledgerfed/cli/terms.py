@@ -31,6 +31,9 @@ def terms(
 
     Under a change that discloses more, your node sends nothing until you accept it.
 
+    The terms are those rules of `ledgerfed config` that limit disclosure. Your site's own limits on studies
+    are in `ledgerfed policy`.
+
     Example: ledgerfed terms
     """
     if context.invoked_subcommand is not None:

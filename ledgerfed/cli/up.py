@@ -44,11 +44,16 @@ def up(
 ) -> None:
     """Run this member's node.
 
-    The founder's node waits for its partners, deploys the smart contract and admits later members.
-    After Ctrl-C or a crash, the same command resumes. The options from --client on change a partner's
-    settings from now on.
+    The founder's node waits for its partners, deploys the smart contract and admits later members. After
+    Ctrl-C or a crash, the same command resumes. The options from --client on change a partner's settings
+    from now on.
 
-    Example: ledgerfed up
+    A partner starts with `ledgerfed join`. `ledgerfed serve` shows the dashboard without taking part in
+    rounds, and `ledgerfed simulate` tries a table without nodes.
+
+    Example: ledgerfed up  # Start or resume your node
+
+    Example: ledgerfed up --simulate shops.csv --open  # Try real nodes on this machine, one for each series
     """
     columns = {"target": target, "time": time, "series": series}
     if simulate is not None:

@@ -39,10 +39,12 @@ def upgrade(
     ] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Move a federation from an earlier contract to today's.
+    """Move a federation to this release's smart contract.
 
     Members, model and reputations come along, linked to the old transcript. Stop the nodes first. The owner
     runs this and hands the new federation file to the others, who run it with --federation FILE.
+
+    It installs no software. To change which member runs the embedded chain, use `ledgerfed chain move`.
 
     Example: ledgerfed upgrade --federation federation-5fbdb231.json
     """

@@ -39,6 +39,8 @@ def withdraw(
     history; the same command gives its state later. In a consortium it says of each study whether the
     withdrawal has reached it.
 
+    To remove a member, use `ledgerfed remove`; to take your site out of a study, `ledgerfed study leave`.
+
     Example: ledgerfed withdraw P023
     """
     from ledgerfed.tasks.site_withdrawal import has_studies

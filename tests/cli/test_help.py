@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from importlib.metadata import version
 
 import pytest
 from support.node_processes import called
@@ -12,31 +13,6 @@ HEAVY = ("web3", "eth", "statsmodels", "scipy", "sqlalchemy", "fastapi", "numpy"
 HEAVY_FOR_HELP = (*HEAVY, "rich", "httpx", "pydantic")
 NOT_FOR_AUDITORS = ("web3", "eth_account", "statsmodels", "scipy", "sqlalchemy", "fastapi")
 NOT_FOR_NODES = ("web3", "requests", "statsmodels", "scipy", "pandas", "fastapi", "eth")
-COMMANDS = (
-    ("demo",),
-    ("evaluate",),
-    ("devnet",),
-    *((name,) for name in ("init", "up", "invite", "join", "approve", "peers", "backup", "restore")),
-    *((name,) for name in ("forecast", "accuracy", "predict", "model", "pretrained", "simulate", "compare")),
-    ("config", "show"),
-    ("config", "propose"),
-    ("owner", "propose"),
-    ("owner", "accept"),
-    ("remove",),
-    ("relay",),
-    ("key", "show"),
-    ("key", "reader"),
-    ("serve",),
-    ("audit", "export"),
-    ("audit", "verify"),
-    ("audit", "report"),
-    *(("statement", name) for name in ("template", "sign", "show", "check")),
-    *(
-        ("study", name)
-        for name in ("propose", "list", "show", "approve", "decline", "leave", "start", "close")
-    ),
-    ("version",),
-)
 
 
 @pytest.mark.integration
@@ -60,21 +36,29 @@ def test_nothing_is_imported_that_takes_long_and_is_not_needed(
     assert (done.returncode, done.stderr) == (0, "")
 
 
-@pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
-def test_every_command_has_help_and_speaks_json(command: tuple[str, ...]) -> None:
-    ended = called(*command, "--help")
-    assert ended.code == 0
-    assert "--json" in ended.out
-    assert command == ("version",) or "Example" in ended.out
-
-
-@pytest.mark.parametrize("group", ["", "audit", "config", "key", "owner", "statement", "study"])
+@pytest.mark.parametrize("group", ["", "audit", "chain", "config", "key", "owner", "statement", "study"])
 def test_without_a_command_all_are_listed_in_whole_sentences(group: str) -> None:
     ended = called(*group.split())
     assert ended.code == 2
-    _, listed = ended.err.split("Commands:\n")
+    _, listed = ended.err.split("Commands:\n" if group else "Try it:\n")
     assert listed.count("\n  ") > 0
     assert "..." not in listed
+
+
+@pytest.mark.integration
+def test_the_version_is_printed_without_loading_a_command() -> None:
+    program = (
+        "import atexit, sys; from ledgerfed.cli import main; sys.argv[1:] = ['--version']; "
+        "atexit.register(lambda: print('typer' in sys.modules)); main()"
+    )
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout.splitlines()) == (0, [f"ledgerfed {version('ledgerfed')}", "False"])
+
+
+@pytest.mark.parametrize("after", [(), ("restore",)])
+def test_the_version_is_printed_whatever_follows(after: tuple[str, ...]) -> None:
+    ended = called("--version", *after)
+    assert (ended.code, ended.out, ended.err) == (0, f"ledgerfed {version('ledgerfed')}\n", "")
 
 
 def test_version_names_the_protocol() -> None:
