@@ -24,7 +24,7 @@ df = pd.DataFrame(
     }
 )
 
-# This computes the integers that nodes would send, without encrypting them. With ledger=True,
+# This computes the integers that nodes would send, without encrypting them. With workspace="study",
 # each analysis runs with the cryptography on a local chain, and leaves a workspace to audit.
 study = lf.simulate_statistics(df, member_col="hospital", privacy="secure-sum")
 

@@ -20,9 +20,10 @@ forecasts = fed.forecast(level=[80])
 print("Addison's forecast, with its 80 % prediction interval:")
 print(forecasts[forecasts["unique_id"] == "Addison"].to_string(index=False, float_format="%.2f"))
 
-print("\nErrors of the seasonal naive baseline, the local (alone) and the federated (together) forecast:")
-print(fed.compare().round(2).to_string(index=False))
-print("The gain is in per cent. Where its interval includes 0, the data shows no difference.")
+errors = fed.compare(long=True)
+print("\nThe RMSE of the seasonal naive baseline, the local and the federated forecast:")
+print(errors.pivot(index="unique_id", columns="model", values="rmse").round(2))
+print(*fed.summary(), sep="\n")
 
 verdicts = fed.verdicts()
 print("\nThe committee's verdicts on each member's updates:")

@@ -94,8 +94,8 @@ def test_forecast_beats_the_baseline_and_rejects_the_byzantine_member():
     found = variables_of("forecast.py")
     assert_a_week_within_its_intervals(found["forecasts"], found["df"])
     assert rejected(found["verdicts"]) == {"Belmont"}
-    errors = found["fed"].compare()
-    assert (errors["together"] < errors["naive"]).all()
+    errors = found["errors"].pivot(index="unique_id", columns="model", values="rmse")
+    assert (errors["federated"] < errors["naive"]).all()
 
 
 @pytest.mark.slow

@@ -5,12 +5,12 @@
     fed.compare()                 # the gain from joining
 
 Members fit, commit, score and decide by the same functions and in the same integers as deployed nodes; only
-signatures, network and chain are left out. With `ledger=True` these are real too.
+signatures, network and chain are left out. With a `workspace` these are real too.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import partial
@@ -29,7 +29,10 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.released import keep_released
+from ledgerfed.simulation.byzantine import checked_byzantine
 from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.timing import Timing
 from ledgerfed.tasks.forecast.defaults import BATCHES
@@ -48,7 +51,6 @@ from ledgerfed.tasks.transformer.simulation.forecast import play_transformer
 if TYPE_CHECKING:
     import pandas as pd
 
-WORKSPACE: Final = "ledgerfed-simulation"
 ROUNDS: Final = 2
 MOST_BATCHES: Final = 64
 
@@ -56,7 +58,7 @@ MOST_BATCHES: Final = 64
 def simulate(
     df: Any,
     h: int,
-    hostile: Mapping[Any, str] | None = None,
+    byzantine: Mapping[Any, str] | None = None,
     *,
     family: str | Mapping[Any, str] = AUTO,
     X_df: Any = None,
@@ -65,8 +67,8 @@ def simulate(
     cache: str | Path | None = None,
     ignore: str | Iterable[str] = (),
     rounds: int | None = None,
-    ledger: bool = False,
-    directory: str | Path | None = None,
+    workspace: str | Path | None = None,
+    on_progress: Callable[[str], None] | None = None,
     keep_unusual: bool = False,
     id_col: str | Sequence[str] = "unique_id",
     time_col: str = "ds",
@@ -97,14 +99,14 @@ def simulate(
     topology: str = FULL,
     degree: int = DEGREE,
 ) -> Simulation:
-    """Return a federation of the series of `df`, after it has trained together.
+    """Return a federation of the series of `df`, after it has trained.
 
     With one member, which makes no federation, each series is forecast by a model of its own.
     Args:
         df: a pandas, polars or pyarrow frame with one row per series and time (`tables.dataframe` has the
             rules).
         h: how many rows ahead to forecast.
-        hostile: members that attack, by name, and how: "sign flip" or "free rider".
+        byzantine: members that attack, by name, and how: "sign flip" or "free rider".
         family: the members' local model, which makes their updates and enters their forecasts: a name that
             `ledgerfed models` lists, or a mapping from member to name. "auto" selects for each series by
             rolling-origin validation, and is the family of members that the mapping lacks.
@@ -117,9 +119,8 @@ def simulate(
             covariates, and are used at the lags that improve the forecasts.
         rounds: how many rounds the members train; by default 2. With secure sums, the most batches that a
             member's history is cut into, each for one sum; by default 4.
-        ledger: run the rounds on a real chain, and leave a workspace for `ledgerfed serve` and `ledgerfed
-            audit export`.
-        directory: the workspace, a new directory; by default `ledgerfed-simulation`.
+        workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
+        on_progress: is told each step, also of later forecasts; by default a terminal shows them.
         keep_unusual: use values many times as large as usual; by default they are left out and reported.
         id_col: the column that names the series, or several; a frame without it is one series.
         freq: the frequency, as a pandas alias such as "MS" or "B"; by default the table's own.
@@ -130,8 +131,8 @@ def simulate(
         n_members: instead of `member_col`, deal the series into so many members.
         executor: fits and forecasts the series in parallel, with the same results. It must stay open while
             the federation is used.
-        privacy: "secure-sum" hides the members' updates, and opens only their sums. A hostile member is then
-            limited, but not refused.
+        privacy: "secure-sum" hides the members' updates, and opens only their sums. A Byzantine member is
+            then limited, but not rejected.
         client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
             for 20 rounds. It needs the extra `torch`.
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
@@ -140,7 +141,7 @@ def simulate(
         optimizer, server_learning_rate, server_momentum, beta_1, beta_2, tau: its server optimiser, likewise.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
-            there are too few members for an attack or a ledger.
+            there are too few members for an attack or a workspace.
         NotFoundError: there is no such member, family, attack or column to ignore.
         ConfigurationError: the workspace is not empty, or PyTorch is missing.
     """
@@ -148,6 +149,9 @@ def simulate(
     require_executor(executor)
     require_families(family)
     require_mode(privacy)
+    byzantine = checked_byzantine(byzantine, ATTACKS)
+    home = workspace_of(workspace)
+    ledger = home is not None
     round_options = RoundOptions.chosen(
         rule=rule,
         top_k=top_k,
@@ -167,11 +171,9 @@ def simulate(
     )
     play_client = _play_client(client, options, round_options)
     if play_client is not None:
-        _require_simple_rounds(hostile or {}, privacy, ledger=ledger)
+        _require_simple_rounds(byzantine, privacy, ledger=ledger)
         rounds = TRANSFORMER_ROUNDS if rounds is None else rounds
     rounds = _rounds(rounds, privacy)
-    if directory is not None and not ledger:
-        raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
     timing = Timing(freq, agg, timezone, country).checked()
     grouping, keys = grouped(df, id_col, member_col, n_members)
     grouping.require_few_enough(df, keys, h, ledger=ledger)
@@ -183,7 +185,7 @@ def simulate(
     families = families_of(family, [*dict.fromkeys(grouping.owners(frames, series).values())], of_members)
     ignored = _ignored(ignore, frames, df, X_df)
     timing_of_each = grouping.by_series(timing, frames, series)
-    with progress_bar(None) as tell:
+    with progress_bar(None, on_progress) as tell:
         tell(f"reading {len(series):,} series")
         table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing_of_each)
     members = [*dict.fromkeys(grouping.owners(frames, [panel.name for panel in table.panels]).values())]
@@ -191,13 +193,12 @@ def simulate(
         few = (
             f"a federation needs {FEWEST_MEMBERS} members, the table has {len(members)} ({some_of(members)})"
         )
-        if hostile or ledger:
+        if byzantine or ledger:
             raise InvalidValueError(f"{few}; {grouping.rule(frames)}")
-        alone = f"each {'series ' * grouping.groups}was forecast alone"
+        local = f"each {'series ' * grouping.groups}has only its local forecast"
         rounds = 0
-        table = replace(table, notes=(*table.notes, f"{few}: {alone}"))
-    attacks = attacks_of(hostile or {}, members, of_members)
-    workspace = Path(directory or WORKSPACE) if ledger else None
+        table = replace(table, notes=(*table.notes, f"{few}: {local}"))
+    attacks = attacks_of(byzantine, members, of_members)
     tables = read_tables({} if modalities is None else modalities, names)
     encodings = settle_all(tables, encoders or {}, table.frequency)
     others = Modalities(tables, encodings, frames.zone, None if cache is None else Path(cache))
@@ -210,7 +211,7 @@ def simulate(
         h=h,
         attacks=attacks,
         rounds=rounds,
-        workspace=workspace,
+        workspace=home,
         keep_unusual=keep_unusual,
         modalities=others,
         timing=timing,
@@ -219,6 +220,7 @@ def simulate(
         families=families,
         privacy=privacy,
         play_client=play_client,
+        on_progress=on_progress,
     )
 
 
@@ -250,12 +252,12 @@ def _require_no_round_options(round_options: RoundOptions) -> None:
         raise InvalidValueError(f'the linear model takes no {named}; give client="{TRANSFORMER}", too')
 
 
-def _require_simple_rounds(hostile: Mapping[Any, str], privacy: str, *, ledger: bool) -> None:
-    other_attacks = {*hostile.values()} - {"sign flip"}
+def _require_simple_rounds(byzantine: Mapping[Any, str], privacy: str, *, ledger: bool) -> None:
+    other_attacks = {*byzantine.values()} - {"sign flip"}
     if ledger or privacy != OPEN or other_attacks:
         raise InvalidValueError(
             'the Transformer is simulated in memory, with open updates and the attack "sign flip"; leave out '
-            "ledger, privacy and other attacks"
+            "workspace, privacy and other attacks"
         )
 
 
@@ -276,3 +278,6 @@ def _ignored(ignore: str | Iterable[str], frames: Frames, *given: Any) -> set[st
             f"no column {unknown[0]!r} to ignore; the covariates are {', '.join(others) or 'none'}"
         )
     return ignored
+
+
+keep_released(__name__)

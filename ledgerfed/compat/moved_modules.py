@@ -245,7 +245,7 @@ MOVED: Final = {
     "simulation.rivals": "tasks.forecast.simulation.baselines",
     "simulation.rounds": "tasks.forecast.simulation.rounds",
     "simulation.secure_rounds": "tasks.forecast.simulation.secure_rounds compat.python.simulation",
-    "simulation.simulated": "commands.simulate",
+    "simulation.simulated": "commands.simulate compat.python.simulate",
     "simulation.time_style": "tasks.forecast.simulation.time_style",
     "simulation.trained_federation": "tasks.forecast.simulation.trained_federation",
     "simulation.transformer_rounds": "tasks.transformer.simulation.forecast",

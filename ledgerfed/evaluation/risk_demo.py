@@ -60,7 +60,7 @@ def train_clinics(seed: int, workspace: Path | None, on_progress: Callable[[str]
         "clinic",
         outcome=OUTCOME,
         encoders=ENCODERS,
-        attacks={FLIPPER: "flip"},
+        byzantine={FLIPPER: "flip"},
         workspace=workspace,
         on_progress=on_progress,
     )

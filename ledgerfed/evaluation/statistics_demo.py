@@ -39,7 +39,5 @@ def trial_table(seed: int) -> pd.DataFrame:
 
 def fit_cox(seed: int, directory: Path) -> RegressionResult:
     """Return the Cox model, fitted by nodes on a chain in `directory`/cox; the directory must be empty."""
-    study = simulate_statistics(
-        trial_table(seed), "clinic", columns=CODEBOOK, ledger=True, directory=directory
-    )
+    study = simulate_statistics(trial_table(seed), "clinic", columns=CODEBOOK, workspace=directory)
     return study.cox(FORMULA, event=EVENT)

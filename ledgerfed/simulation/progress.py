@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from importlib.util import find_spec
 from itertools import count
 from time import monotonic
 from typing import Final
@@ -16,16 +17,22 @@ SECONDS_BETWEEN_LINES: Final = 10.0
 
 
 @contextmanager
-def progress_bar(total: int | None) -> Iterator[Callable[[str], None]]:
+def progress_bar(
+    total: int | None, on_progress: Callable[[str], None] | None = None
+) -> Iterator[Callable[[str], None]]:
     """Yield a function that advances the bar by one of `total` steps and shows a text.
 
-    With None, their number is unknown. Without a terminal or notebook, only work of MANY_STEPS is reported.
+    With None, their number is unknown. Without a terminal, or a notebook with ipywidgets, only work of
+    MANY_STEPS is reported. A caller's `on_progress` takes the place of all that.
     """
+    if on_progress is not None:
+        yield on_progress
+        return
     from rich.console import Console
     from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 
     console = Console(file=sys.stderr)
-    seen = console.is_terminal or console.is_jupyter
+    seen = find_spec("ipywidgets") is not None if console.is_jupyter else console.is_terminal
     if not seen and (total or 0) >= MANY_STEPS:
         yield _lines(total or 0)
         return

@@ -5,9 +5,19 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from os import PathLike
 from pathlib import Path
 
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+
+
+def workspace_of(workspace: object) -> Path | None:
+    """Return the argument `workspace` as a path; InvalidValueError: it is no path, or that of a file."""
+    if workspace is None:
+        return None
+    if not isinstance(workspace, str | PathLike) or Path(workspace).is_file():
+        raise InvalidValueError(f'workspace is a new directory, such as "workspace"; got {workspace!r:.80}')
+    return Path(workspace)
 
 
 def require_empty(workspace: Path) -> None:

@@ -44,7 +44,7 @@ def test_windows_are_the_newest_rows_with_their_own_times(calendar):
 
 def test_the_summary_of_monthly_series_counts_months():
     fed = lf.simulate(table(*CALENDARS["month ends"][:2], "abcd"), 3)
-    assert fed.summary()[0].startswith("3 months ahead, ")
+    assert fed.summary()[0].startswith("at a horizon of 3 months, ")
     assert (fed.compare()[["naive", "alone", "together"]] < 3).all(axis=None)
 
 
@@ -61,6 +61,6 @@ def test_baselines_know_the_year_of_monthly_series(model):
 @pytest.mark.parametrize("calendar", CALENDARS)
 def test_every_calendar_is_compared_with_the_baselines(calendar):
     times, season, options = CALENDARS[calendar]
-    found = lf.simulate(table(times, season, "abcd"), 2, **options).compare(rivals=True)
+    found = lf.simulate(table(times, season, "abcd"), 2, **options).compare(baselines=True)
     assert (found[["naive", "best own", "alone", "together"]] < 5).all(axis=None)
     assert found.pooled.notna().all()

@@ -69,7 +69,7 @@ def test_without_one_best_model_for_all_none_is_named():
 def test_series_that_the_others_are_shown_to_help_are_named_whatever_the_verdict_for_all():
     """A newcomer gains where most do not."""
     alike, new = replace(worth(1.0, 1.1, 1.1), series="south"), worth(1.0, 1.0, 0.8)
-    assert "the others help north (20 %): so much smaller are errors than by ledgerfed alone" in details(
+    assert "the others help north (20 %): so much smaller are federated errors than local ones" in details(
         [alike, new]
     )
     assert not any("the others help" in line for line in details([alike, worth(1.0, 1.0, 0.7, noise=2)]))

@@ -120,11 +120,9 @@ def verified(workspace):
 
 
 ON_A_LEDGER = {
-    "forecast-2": lambda home: lf.simulate(
-        daily(120, NAMES[:2]), h=7, family="ar", ledger=True, directory=home
-    ),
+    "forecast-2": lambda home: lf.simulate(daily(120, NAMES[:2]), h=7, family="ar", workspace=home),
     "forecast-3-hidden": lambda home: lf.simulate(
-        daily(120, NAMES), h=7, rounds=1, privacy=HIDDEN, ledger=True, directory=home
+        daily(120, NAMES), h=7, rounds=1, privacy=HIDDEN, workspace=home
     ),
     "risk-2": lambda home: lf.simulate_risk(*unequal_sites(2), "site", workspace=home),
     "risk-3": lambda home: lf.simulate_risk(*unequal_sites(3), "site", workspace=home),
@@ -148,6 +146,6 @@ def test_both_verifiers_accept_the_rounds_on_a_ledger(task, tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("privacy", ["open", HIDDEN])
 def test_both_verifiers_accept_the_statistics_of_three(privacy, tmp_path):
-    options = {"privacy": privacy, "ledger": True, "directory": tmp_path / "study"}
+    options = {"privacy": privacy, "workspace": tmp_path / "study"}
     study = lf.simulate_statistics(generated(SIZES[3]), member_col="hospital", **options)
     verified(study.glm("time ~ age").workspace)

@@ -33,13 +33,15 @@ def said(ratios, noise):
 
 def test_a_gain_that_may_be_chance_is_not_announced():
     (sentence,) = said(dict.fromkeys(NAMES[:2], 0.9), noise=3)
-    assert sentence.startswith("7 rows ahead, no difference between together and alone is shown (gain -")
+    assert sentence.startswith(
+        "at a horizon of 7 rows, no difference between together and alone is shown (gain -"
+    )
 
 
 def test_a_gain_that_is_shown_comes_with_its_interval_and_members_that_stand_out_are_named():
     assert said({"north": 0.5, "south": 1.0, "east": 1.458}, noise=0) == [
-        "7 rows ahead, errors are 10 % smaller together than alone (gain 10.0 to 10.0 % at 95 % confidence), "
-        "on average over 3 members",
+        "at a horizon of 7 rows, errors are 10 % smaller together than alone "
+        "(gain 10.0 to 10.0 % at 95 % confidence), on average over 3 members",
         "a gain from joining is shown for north (50 % smaller)",
         "a loss from joining is shown for east (46 % larger)",
     ]
@@ -74,7 +76,7 @@ def test_a_member_s_own_model_is_part_of_the_forecast_that_is_compared(tmp_path,
 
 
 def test_a_member_that_sat_out_is_not_called_refused():
-    played = lf.simulate(daily(90, NAMES[:5]), h=1, hostile={NAMES[0]: "sign flip"}, rounds=1).played
+    played = lf.simulate(daily(90, NAMES[:5]), h=1, byzantine={NAMES[0]: "sign flip"}, rounds=1).played
     assert [member for member, *_ in refusals(played)] == [NAMES[0]]
     assert not refusals(replace(played, sat_out=(SatOut(1, played.names.index(NAMES[0]), "too noisy"),)))
 

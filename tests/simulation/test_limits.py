@@ -63,7 +63,7 @@ def test_more_series_than_can_be_members_are_refused_with_the_ways_to_group_them
     ("series", "options", "said"),
     [
         (5001, {"h": 1000, "n_members": 20}, "make 5,001,000 forecasts, and the limit is 5,000,000"),
-        (201, {"h": 1, "ledger": True}, "201 series.* on a ledger, and the limit is 200"),
+        (201, {"h": 1, "workspace": "unused"}, "201 series.* on a ledger, and the limit is 200"),
         (100_001, {"h": 1, "n_members": 20}, "100,001 series, and the limit is 100,000"),
     ],
 )

@@ -48,7 +48,7 @@ def test_attacks_refusals_and_gains_are_those_of_members(attacked):
     assert tuple(members.index) == FIRMS
     assert members.alone["elm"] == pytest.approx((series[series.firm == "elm"].alone ** 2).mean() ** 0.5)
     assert "on average over 5 members" in attacked.summary()[0]
-    assert attacked.summary()[-1].startswith("dale was refused in round")
+    assert attacked.summary()[-1].startswith("dale was rejected in round")
 
 
 def test_newer_rows_of_one_member_give_forecasts_of_its_series(attacked):
@@ -111,7 +111,7 @@ def test_each_member_has_the_holidays_of_its_country():
         ({"firm": lambda df: df.firm.mask(df.index == 4)}, {}, InvalidValueError, "row 5 has no member in"),
         ({"firm": lambda df: df.firm.replace("elm", " ")}, {}, InvalidValueError, "nor have 39 more"),
         ({}, {"n_members": 4}, InvalidValueError, "not both"),
-        ({}, {"hostile": {"main": "sign flip"}}, NotFoundError, "no member 'main'.*alm, birch"),
+        ({}, {"byzantine": {"main": "sign flip"}}, NotFoundError, "no member 'main'.*alm, birch"),
         ({}, {"country": {"oak": "DE"}}, NotFoundError, "country names 'oak'"),
         ({}, {"country": {"alm": "DE"}}, NotFoundError, "no country for birch, cedar"),
     ],
@@ -123,7 +123,7 @@ def test_a_mistake_about_members_is_one_line(change, options, error, said):
 
 def test_members_of_several_series_certify_the_same_model_on_a_chain(tmp_path):
     table = shops(firms=FIRMS[:4])
-    on_chain = lf.simulate(table, 3, member_col="firm", rounds=1, ledger=True, directory=tmp_path / "chain")
+    on_chain = lf.simulate(table, 3, member_col="firm", rounds=1, workspace=tmp_path / "chain")
     assert on_chain.model == lf.simulate(table, 3, member_col="firm", rounds=1).model
     assert on_chain.refused.empty
 

@@ -1,5 +1,9 @@
 """Long work is reported also where there is no terminal."""
 
+import sys
+
+import pytest
+
 from ledgerfed.simulation import progress
 
 
@@ -11,3 +15,12 @@ def test_without_a_terminal_only_work_of_many_steps_gets_lines(monkeypatch, caps
                 tell(f"fitting s{step}")
     lines = capsys.readouterr().err.splitlines()
     assert (len(lines), lines[-1]) == (500, "50 %: fitting s499")
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_notebook_without_ipywidgets_gets_no_bar_and_no_warning(monkeypatch, capsys):
+    monkeypatch.setattr("rich.console._is_jupyter", lambda: True)
+    monkeypatch.setitem(sys.modules, "ipywidgets", None)
+    with progress.progress_bar(2) as tell:
+        tell("fitting")
+    assert capsys.readouterr() == ("", "")

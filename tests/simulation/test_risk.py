@@ -149,7 +149,7 @@ def test_a_large_site_that_is_unlike_the_others_keeps_its_own_model():
 
 @pytest.mark.parametrize("options", [{}, {"site_intercepts": True}, {"ridge": 0}])
 def test_a_member_that_flips_its_labels_is_refused_in_every_round(options):
-    fed = trained(*sites(), attacks={"s1": "flip"}, **options)
+    fed = trained(*sites(), byzantine={"s1": "flip"}, **options)
     verdicts = fed.verdicts()
     assert set(verdicts[verdicts.member == "s1"].reason) == {"V8:contradicts"}
     assert set(verdicts[verdicts.member != "s1"].reason) == {"admitted"}
@@ -160,7 +160,7 @@ def test_a_member_that_flips_its_labels_is_refused_in_every_round(options):
 
 
 def test_a_ring_that_adapts_to_the_scores_does_little_harm():
-    fed = trained(*sites(10), attacks=dict.fromkeys(("s2", "s7"), Ring()))
+    fed = trained(*sites(10), byzantine=dict.fromkeys(("s2", "s7"), Ring()))
     entropy = log_loss(TEST.true.to_numpy(), TEST.true.to_numpy())
     assert entropy + error(fed) < 1.05 * (entropy + error(trained(*sites(10))))
     assert (fed.verdicts().query("member not in ('s2', 's7')").reason == "admitted").all()

@@ -180,7 +180,7 @@ def test_weights_and_refusals_are_told_by_member():
     counted = 520 * old.last.verdicts[0].weight / 65536
     assert counted <= 80
     assert f"member 0 counts for {counted:.0f} of 520 (size cap" in note(notes_on(old.published()), "weight")
-    fed = fit(*generated(6)[:2], attacks={"s5": "flip"})
+    fed = fit(*generated(6)[:2], byzantine={"s5": "flip"})
     assert "'s5'" in note(fed.notes, "refused in round")
     weights = fed.verdicts().groupby("member").weight.last()
     assert fed.cases().counted.tolist() == pytest.approx((EACH * weights).tolist())
@@ -211,7 +211,7 @@ def test_a_descent_says_whom_it_left_out_what_counts_and_where_intervals_come_fr
     outcomes["site"] = np.where(outcomes.index < 360, "large", "s" + (outcomes.index % 5).astype(str))
     outcomes.loc[:1, "site"] = "tiny"
     with pytest.warns(UserWarning, match="the test left 's2' out of fit 1.*coded the other way"):
-        fed = fit(outcomes, table, privacy="secure-sum", attacks={"s2": "flip"})
+        fed = fit(outcomes, table, privacy="secure-sum", byzantine={"s2": "flip"})
     cases = fed.cases().set_index("member")
     assert cases.counted.to_dict() == {"large": int((120 * 358) ** 0.5), "s2": 0, "tiny": 0} | dict.fromkeys(
         ("s0", "s1", "s3", "s4"), 120

@@ -67,16 +67,19 @@ def test_a_hostile_member_moves_the_model_a_little_and_is_not_named(attack):
     a_row = model_to_precision(honest.played.model) / (10 * 4 * len(moved))
     assert 0 < moved @ a_row @ moved < 0.1, "the squared change of a forecast, over the noise"
     assert attacked.refused.empty
-    assert "is neither refused nor named" in attacked.notes[-1]
+    assert "is neither rejected nor named" in attacked.notes[-1]
 
 
 def test_with_too_few_batches_for_a_sum_each_series_is_forecast_alone(tmp_path):
     df = shops(*[600] * 4, *[300] * 3)  # with the waves of the year, a batch is a year
     fed = lf.simulate(df, 3, **SECURE)
     assert not fed.trained_together
-    assert fed.notes[-1] == "too few members have a batch for a secure sum: each series was forecast alone"
+    assert (
+        fed.notes[-1]
+        == "too few members have a batch for a secure sum: each series has only its local forecast"
+    )
     with pytest.raises(InvalidValueError, match="needs 5 members with a batch, and 'shop 4' has none"):
-        lf.simulate(df, 3, ledger=True, directory=tmp_path / "ledger", **SECURE)
+        lf.simulate(df, 3, workspace=tmp_path / "ledger", **SECURE)
 
 
 @pytest.mark.parametrize(
@@ -103,7 +106,7 @@ def test_the_command_takes_privacy_and_leaves_epsilon_to_risk(tmp_path):
 @pytest.mark.parametrize("days", [(300, 300, 300, 300, 110), (200, 200, 200, 20)])
 def test_the_ledger_certifies_the_same_model(tmp_path, days):
     df, hostile = shops(*days), {"shop 1": "sign flip"}
-    real = lf.simulate(df, 3, hostile, ledger=True, directory=tmp_path / "ledger", **SECURE)
+    real = lf.simulate(df, 3, hostile, workspace=tmp_path / "ledger", **SECURE)
     assert len(real.played.decided) > 1
     assert real.model == lf.simulate(df, 3, hostile, **SECURE).model
     assert real.refused.empty

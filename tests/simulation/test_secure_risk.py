@@ -116,7 +116,7 @@ def test_a_poisoner_among_ten_is_limited_and_not_named(fit, kind, lie):
     def crafted(honest):
         return kind(honest, fed.trained.cohorts["s0"], "ascent", lie)
 
-    hit = trained(*sites(members=10), attacks={"s3": crafted if kind else lie}, **fit)
+    hit = trained(*sites(members=10), byzantine={"s3": crafted if kind else lie}, **fit)
     assert {*hit.verdicts().reason} == {"admitted"}
     assert hit.model_hash != fed.model_hash
     assert error(risks(hit)) < 0.05
@@ -124,7 +124,7 @@ def test_a_poisoner_among_ten_is_limited_and_not_named(fit, kind, lie):
 
 def test_a_member_that_flips_its_labels_is_named_and_the_others_fit_without_it():
     with pytest.warns(UserWarning, match="'s3'"):
-        hit = trained(*sites(members=10), attacks={"s3": "flip"}, **SECURE)
+        hit = trained(*sites(members=10), byzantine={"s3": "flip"}, **SECURE)
     refused = hit.verdicts().query("reason != 'admitted'")
     assert {*refused.member} == {"s3"}
     assert refused.reason.iloc[0] == "V7:reversed"

@@ -16,7 +16,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundErro
 
 @pytest.fixture(scope="module")
 def attacked():
-    return lf.simulate(daily(200), h=7, hostile={"west": "sign flip"})
+    return lf.simulate(daily(200), h=7, byzantine={"west": "sign flip"})
 
 
 def test_every_member_gets_the_rows_that_come_next_with_nested_bands(attacked):
@@ -42,7 +42,7 @@ def test_a_single_series_is_forecast_alone_and_the_reason_is_said(tmp_path):
     assert done.code == 0, done.err
     assert set(done.document["forecasts"]["series"]) == {"east"}
     assert (
-        "a federation needs 2 members, the table has 1 (east): each was forecast alone"
+        "a federation needs 2 members, the table has 1 (east): each has only its local forecast"
         in done.document["notes"]
     )
     (errors,) = done.document["errors"]
@@ -60,7 +60,7 @@ def test_a_falsified_model_is_refused_with_the_reason_in_words_and_nobody_else_i
     refused = attacked.refused
     assert set(refused["unique_id"]) == {"west"}
     assert list(refused["round"]) == [1, 2]
-    assert "west was refused in round 1, 2: it sent a model" in repr(attacked)
+    assert "west was rejected in round 1, 2: it sent a model" in repr(attacked)
 
 
 def test_members_with_short_histories_forecast_better_together():
@@ -168,15 +168,15 @@ def test_forecasts_can_be_joined_to_the_rows_that_came_in():
 
 @pytest.mark.integration
 def test_rounds_on_a_real_chain_agree_on_the_same_model_and_leave_a_workspace(tmp_path):
-    df, options = daily(90, NAMES[:4]), {"h": 2, "hostile": {"low": "sign flip"}, "rounds": 1}
-    real = lf.simulate(df, ledger=True, directory=tmp_path / "workspace", **options)
+    df, options = daily(90, NAMES[:4]), {"h": 2, "byzantine": {"low": "sign flip"}, "rounds": 1}
+    real = lf.simulate(df, workspace=tmp_path / "workspace", **options)
     dry = lf.simulate(df, **options)
     assert real.model == dry.model
     pd.testing.assert_frame_equal(real.refused, dry.refused)
     exported = ledgerfed("audit", "export", "--dir", str(tmp_path / "workspace"), "--json")
     assert exported.document["rounds"] == 1
     with pytest.raises(ConfigurationError, match="is not empty; choose another directory"):
-        lf.simulate(df, ledger=True, directory=tmp_path / "workspace", **options)
+        lf.simulate(df, workspace=tmp_path / "workspace", **options)
 
 
 def test_polars_in_polars_out_with_the_same_numbers():
@@ -203,7 +203,7 @@ def test_the_picture_is_written(attacked, tmp_path):
     [
         (
             lambda df: df[df["unique_id"] == "east"],
-            {"hostile": {"east": "free rider"}},
+            {"byzantine": {"east": "free rider"}},
             "needs 2 members, the table has 1 (east)",
         ),
         (lambda df: df.rename(columns={"y": "riders"}), {}, "no column 'y', only unique_id, ds, riders"),
@@ -216,8 +216,12 @@ def test_the_picture_is_written(attacked, tmp_path):
         ),
         (lambda df: df, {"h": 0}, "1 or more, got 0"),
         (lambda df: [1, 2], {}, "a pandas, polars or pyarrow frame, got list"),
-        (lambda df: df, {"hostile": {"nobody": "sign flip"}}, "no member 'nobody'"),
-        (lambda df: df, {"hostile": {"west": "magic"}}, "no attack 'magic'; there are sign flip, free rider"),
+        (lambda df: df, {"byzantine": {"nobody": "sign flip"}}, "no member 'nobody'"),
+        (
+            lambda df: df,
+            {"byzantine": {"west": "magic"}},
+            "no attack 'magic'; there are sign flip, free rider",
+        ),
     ],
 )
 def test_a_mistake_gets_one_line_that_names_the_value(change, options, said):

@@ -57,7 +57,7 @@ def test_honest_members_with_smooth_series_are_admitted_and_state_their_error(ki
 
 def test_attackers_among_smooth_series_are_refused_and_nobody_else():
     hostile = {"s0": "sign flip", "s1": "free rider"}
-    refused = lf.simulate(table(population, 60, "YS"), h=4, hostile=hostile, family="ar", rounds=3).refused
+    refused = lf.simulate(table(population, 60, "YS"), h=4, byzantine=hostile, family="ar", rounds=3).refused
     assert refused.groupby("unique_id").size().to_dict() == {"s0": 3, "s1": 3}
 
 

@@ -165,14 +165,14 @@ def test_plots_show_the_figures_and_take_no_name_for_mathematics(tmp_path):
 @pytest.mark.integration
 @pytest.mark.parametrize("privacy", ["secure-sum", "open"])
 def test_on_a_ledger_each_analysis_leaves_a_workspace_and_gives_the_same_table(results, tmp_path, privacy):
-    study = study_of(privacy=privacy, ledger=True, directory=tmp_path / "study")
+    study = study_of(privacy=privacy, workspace=tmp_path / "study")
     first, second = study.describe(["age", "sex"], by="arm"), study.describe(["sex"])
     pd.testing.assert_frame_equal(first.table, results[0].table, check_exact=True)
     assert (first.workspace.name, second.workspace.name) == ("describe", "describe-2")
     printed = CliRunner().invoke(app, ["results", "--dir", str(first.workspace)]).output
     assert all(line in printed for line in first.summary().splitlines()[:-1])
     with pytest.raises(lf.ConfigurationError, match="is not empty"):
-        study_of(ledger=True, directory=tmp_path / "study")
+        study_of(workspace=tmp_path / "study")
 
 
 def test_a_year_and_its_square_are_fitted_although_they_are_nearly_collinear():

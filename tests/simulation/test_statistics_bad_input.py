@@ -36,7 +36,7 @@ MISTAKES = [
     ),
     (lambda: study_of("rows.csv"), "a pandas, polars or pyarrow frame, got str"),
     (lambda: study_of(privacy="hidden"), "privacy is 'secure-sum' or 'open', got 'hidden'"),
-    (lambda: study_of(directory="here"), "give ledger=True, too"),
+    (lambda: study_of(workspace=True), "workspace is a new directory"),
     (lambda: study_of(columns=["age"]), "columns is a codebook such as"),
     (lambda: logistic(study_of(min_cell=-1)), "min_cell is a whole number from 0 to 100, got -1"),
     (lambda: study_of().describe("age", by=["arm", "sex"]), "by is the name of one column"),

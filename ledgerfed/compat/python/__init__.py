@@ -21,6 +21,7 @@ __all__ = ["AMENDED", "AMENDED_MODULES", "NAMES", "keep"]
 AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
 """The packages that still export a name whose calls have changed; each has a module of its name here."""
 AMENDED_MODULES: Final = {
+    "commands.simulate": "simulate",
     "forecasting.training.update": "node_bench",
     "node.secure.sums": "node_sums",
     "runtime.node": "node_run",
@@ -29,6 +30,7 @@ AMENDED_MODULES: Final = {
     "tasks.forecast.min_cohort": "node_series",
     "tasks.forecast.simulation.trained_federation": "trained_federation",
     "tasks.network.learner": "node_network",
+    "tasks.risk.simulation.simulate": "simulate_risk",
 }
 """The modules with such a name that not every node imports, each with the module here that amends it."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import wraps
 from inspect import Parameter, Signature, signature
 from itertools import takewhile
@@ -11,6 +11,7 @@ from traceback import walk_stack
 from typing import Any, TypeVar
 
 from ledgerfed.compat.notes import warn
+from ledgerfed.errors import InvalidValueError
 
 Function = Callable[..., Any]
 Kind = TypeVar("Kind", bound=type)
@@ -22,7 +23,8 @@ def besides(
     """Make a function with a released signature into one that also takes the calls of `today`.
 
     A call is an old one if `when` says so of its arguments; by default, if only the released signature takes
-    it. It warns that `old` is deprecated, and what to use `instead`.
+    it. It warns that `old` is deprecated, and what to use `instead`, unless a command made it: its user
+    could do nothing about that.
     """
 
     def decorate(released: Function) -> Function:
@@ -37,7 +39,9 @@ def besides(
         def call(*args: Any, **kwargs: Any) -> Any:
             if not is_old(*args, **kwargs):
                 return today(*args, **kwargs)
-            warn(old, instead, stacklevel=1 + _frames_of(call))
+            depth = _frames_of(call)
+            if not str(sys._getframe(depth).f_globals.get("__name__")).startswith("ledgerfed.cli."):
+                warn(old, instead, stacklevel=1 + depth)
             return released(*args, **kwargs)
 
         del vars(call)["__wrapped__"]  # it has two functions behind it, and a signature of its own
@@ -45,6 +49,12 @@ def besides(
         return call
 
     return decorate
+
+
+def require_one_spelling(old: str, new: str, others: Mapping[str, Any]) -> None:
+    """Raise InvalidValueError if the `others` of a call with the keyword `old` have its successor, too."""
+    if new in others:
+        raise InvalidValueError(f"{new}= has replaced {old}=, and both are given; give only {new}=")
 
 
 def amends(today: type) -> Callable[[Kind], Kind]:
@@ -86,7 +96,7 @@ def _either(present: Signature, former: Signature) -> Signature:
             kind=Parameter.KEYWORD_ONLY,
             default=... if parameter.default is Parameter.empty else parameter.default,
         )
-        for parameter in (*former.parameters.values(), *present.parameters.values())
+        for parameter in (*present.parameters.values(), *former.parameters.values())
         if parameter.name not in taken
         and parameter.kind not in (Parameter.VAR_KEYWORD, Parameter.VAR_POSITIONAL)
     }

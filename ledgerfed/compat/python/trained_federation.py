@@ -1,4 +1,4 @@
-"""Lets `Simulation` take the Transformer's `schedule`, as it did when it chose that task itself.
+"""Lets `Simulation` take the Transformer's `schedule`, and its `compare` take `rivals`, as they did.
 
 Internal: it may change in any release.
 """
@@ -8,13 +8,14 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ledgerfed.compat.python.calls import amends, besides
+from ledgerfed.compat.python.calls import amends, besides, require_one_spelling
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 
 if TYPE_CHECKING:
     from ledgerfed.neural.schedule import Schedule
 
 _today = Simulation.__init__
+_compare = Simulation.compare
 
 
 @amends(Simulation)
@@ -43,6 +44,11 @@ class _Simulation:
         if schedule is not None:
             others["play_client"] = partial(play_transformer, schedule=schedule)
         _today(self, rows, frames, table, h=h, attacks=attacks, rounds=rounds, workspace=workspace, **others)
+
+    @besides(_compare, "compare(rivals=...)", "baselines=", lambda *_, **named: "rivals" in named)
+    def compare(self: Any, *, rivals: bool = False, **others: Any) -> Any:
+        require_one_spelling("rivals", "baselines", others)
+        return _compare(self, baselines=rivals, **others)
 
 
 vars(Simulation.__init__)["__wrapped__"] = _today  # either call ends there, and it sets the attributes

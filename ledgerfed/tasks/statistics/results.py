@@ -17,6 +17,9 @@ from ledgerfed.measures.study import RUNNING, Shown
 from ledgerfed.measures.study_csv import csv_of
 from ledgerfed.measures.study_curves import LogRank
 from ledgerfed.measures.study_text import summary_lines
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.simulation.verdicts import round_table, verdict_table
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
@@ -36,17 +39,27 @@ class Summary(str):
         return str(self)
 
 
+@dataclass(frozen=True, slots=True)
+class Simulated:
+    """The `members` of a simulated analysis by index, and the manifests of its certified rounds."""
+
+    members: tuple[str, ...]
+    decided: tuple[Manifest, ...]
+
+
 @dataclass(frozen=True, eq=False, repr=False)
 class StatisticsResult:
     """One finished analysis.
 
     Of a simulation, `codebook` has the ranges and levels that it used, and `workspace` is where its ledger
-    is, if it had one.
+    is, if it had one. Only a simulation has `members`, `model_hash`, `verdicts` and `rounds`; the result of a
+    node raises NotFoundError for them.
     """
 
     _shown: Shown
     codebook: Mapping[str, Mapping[str, Any]] | None = None
     workspace: Path | None = None
+    _simulated: Simulated | None = None
 
     def __repr__(self) -> str:
         return self.summary().as_text()
@@ -75,6 +88,24 @@ class StatisticsResult:
         """The number of rows that were left out as incomplete."""
         return int(self._shown.table["left_out"])
 
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The members' names."""
+        return self._simulation().members
+
+    @property
+    def model_hash(self) -> str:
+        """The hash of the last certified totals."""
+        return to_hex(self._simulation().decided[-1].model)
+
+    def verdicts(self) -> pd.DataFrame:
+        """Return every round's verdict on every member; a round adds up one set of totals."""
+        return verdict_table(self._simulation().decided, self.members)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: how many were admitted, who was rejected, and the totals' hash."""
+        return round_table(self._simulation().decided, self.members)
+
     def summary(self) -> Summary:
         """Return the table as journals print it, with its notes."""
         return Summary("\n".join(summary_lines(self._shown)))
@@ -86,6 +117,11 @@ class StatisticsResult:
             return text
         Path(path).write_text(text, encoding="utf-8", newline="")
         return None
+
+    def _simulation(self) -> Simulated:
+        if self._simulated is None:
+            raise NotFoundError("only a simulation's result has its rounds; `ledgerfed serve` shows a node's")
+        return self._simulated
 
 
 class Description(StatisticsResult):
@@ -212,7 +248,11 @@ _CLASSES: Final = {
 
 
 def result_of(
-    shown: Shown, *, codebook: Mapping[str, Mapping[str, Any]] | None = None, workspace: Path | None = None
+    shown: Shown,
+    *,
+    codebook: Mapping[str, Mapping[str, Any]] | None = None,
+    workspace: Path | None = None,
+    simulated: Simulated | None = None,
 ) -> StatisticsResult:
     """Return the result of an analysis, in the class of its kind.
 
@@ -224,4 +264,4 @@ def result_of(
         raise NotFoundError(f"{shown.name!r} has no result yet; keep the node running until its sums are in")
     if shown.problem is not None:
         raise FitError(shown.problem)
-    return _CLASSES[shown.kind](shown, codebook, workspace)
+    return _CLASSES[shown.kind](shown, codebook, workspace, simulated)

@@ -2,15 +2,14 @@
 
 Rules:
 - each call runs a plan of one analysis, in the integers that nodes send. Cryptography and chain are left out
-  unless `ledger` asks for them, and the result is the same;
+  unless there is a `workspace`, and the result is the same;
 - a member's secret follows from its name and its rows, so a call that is repeated gives the same result;
 - calls do not guard each other: two results on nearly the same rows can show a row by difference.
 """
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from itertools import count
@@ -32,10 +31,12 @@ from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, Stake
 from ledgerfed.runtime.summing import usual_size
 from ledgerfed.series.arrays import Integers
-from ledgerfed.simulation.loop import NAME, Until, play_task
+from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.simulation.notes import warn
+from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.record import PlayedRounds
 from ledgerfed.simulation.sum_run import SumRun
-from ledgerfed.simulation.workspace import require_empty
+from ledgerfed.simulation.workspace import require_empty, workspace_of
 from ledgerfed.tables.frame_columns import opened, require_columns
 from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.answers import SiteAnswers
@@ -45,6 +46,7 @@ from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.results import (
     Description,
     RegressionResult,
+    Simulated,
     StatisticsResult,
     SurvivalCurves,
     result_of,
@@ -54,7 +56,6 @@ from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.training.answers import AnsweringTask
 
 OPEN: Final = "open"
-DIRECTORY: Final = "ledgerfed-study"
 _NAMED: Final = 12
 
 
@@ -66,8 +67,8 @@ def simulate_statistics(
     columns: Mapping[str, Mapping[str, Any]] | None = None,
     min_cell: int = 5,
     rows_per_column: int = 10,
-    ledger: bool = False,
-    directory: str | Path | None = None,
+    workspace: str | Path | None = None,
+    on_progress: Callable[[str], None] | None = None,
 ) -> Study:
     """Return a study among the members that `member_col` names, whose analyses equal the pooled ones.
 
@@ -78,19 +79,17 @@ def simulate_statistics(
             it leaves out is derived from the frame.
         min_cell: no count below it is opened; 0 turns the control off.
         rows_per_column: a model needs so many complete rows for each of its terms.
-        ledger: run each analysis among nodes on a real chain, with the cryptography, and leave a workspace
-            for `ledgerfed results`, `serve` and `audit`.
-        directory: a new directory for these workspaces; by default `ledgerfed-study`.
+        workspace: a new directory. Each analysis then runs among nodes on a chain, with the cryptography, in
+            a folder of its own there, for `ledgerfed results`, `serve` and `audit`.
+        on_progress: is told each round of an analysis; by default a terminal shows them.
 
     docs/how-to/statistics.md has the methods.
     Raises:
         InvalidValueError: the frame or an argument cannot be used.
-        ConfigurationError: the directory is not empty.
+        ConfigurationError: the workspace is not empty.
     """
     if privacy not in (SECURE_SUM, OPEN):
         raise InvalidValueError(f"privacy is {SECURE_SUM!r} or {OPEN!r}, got {privacy!r:.80}")
-    if directory is not None and not ledger:
-        raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
     if not isinstance(columns, Mapping | None):
         raise InvalidValueError(
             f"columns is a codebook such as {{'age': {{'range': [18, 110]}}}}, got {columns!r:.80}"
@@ -98,7 +97,7 @@ def simulate_statistics(
     table = opened(df)
     require_columns(table, member_col=member_col)
     _require_known(table, columns or {})
-    home = Path(directory or DIRECTORY) if ledger else None
+    home = workspace_of(workspace)
     if home is not None:
         require_empty(home)
     return Study(
@@ -106,9 +105,10 @@ def simulate_statistics(
         min_cell=min_cell,
         rows_per_column=rows_per_column,
         _table=table,
-        _members=_members_of(table[member_col], MOST_FOUNDERS if ledger else MOST_MEMBERS),
+        _members=_members_of(table[member_col], MOST_MEMBERS if home is None else MOST_FOUNDERS),
         _columns=dict(columns or {}),
         _directory=home,
+        _on_progress=on_progress,
     )
 
 
@@ -127,6 +127,7 @@ class Study:
     _members: Mapping[str, Integers]
     _columns: Mapping[str, Mapping[str, Any]]
     _directory: Path | None
+    _on_progress: Callable[[str], None] | None
 
     def __repr__(self) -> str:
         return f"<study of {len(self._members)} members: {len(self._table)} rows, {self.privacy}>"
@@ -171,22 +172,24 @@ class Study:
         rows = rows_of({name: column.cells for name, column in read.items()}, plan, place="the table")
         sites = {name: rows[own] for name, own in self._members.items()}
         run, workspace = self._run_of(plan, sites), self._workspace(kind)
-        played = play_task(
-            run,
-            Until(spent=True, aborted=True),
-            lambda *_: None,
-            workspace=workspace,
-            names=self.members,
-            check_rehearsal=self._require_answers,
-        )
+        with progress_bar(None, self._on_progress) as tell:
+            played = play_task(
+                run,
+                Until(spent=True, aborted=True),
+                announcing(tell),
+                workspace=workspace,
+                names=self.members,
+                check_rehearsal=self._require_answers,
+            )
         self._require_answers(played)
         [shown] = shown_tables(run.config, played.model, dict(enumerate(self.members)))
         of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
         notes = (*rows.notes, *shown.notes, *of_levels, *_note_on(derived), *caveats(run.config))
         shown = replace(shown, notes=notes)
-        result = result_of(shown, codebook=codebook, workspace=workspace)
+        simulated = Simulated(self.members, played.decided)
+        result = result_of(shown, codebook=codebook, workspace=workspace, simulated=simulated)
         if isinstance(result, RegressionResult) and not result.converged:
-            warnings.warn("the fit has not fully converged; its `notes` say more", stacklevel=3)
+            warn(["the fit has not fully converged; its `notes` say more"])
         return result
 
     def _run_of(self, plan: AnalysisPlan, sites: Mapping[str, Rows]) -> SumRun:
@@ -202,7 +205,7 @@ class Study:
         return SumRun(config, [AnsweringTask(SiteAnswers(plan, sites[n], secrets[n])) for n in sites])
 
     def _workspace(self, kind: str) -> Path | None:
-        """Return the first of `glm`, `glm-2`, … that the directory lacks; None without a ledger."""
+        """Return the first of `glm`, `glm-2`, … that the directory lacks; None without a workspace."""
         if self._directory is None:
             return None
         paths = (self._directory / (kind if k == 1 else f"{kind}-{k}") for k in count(1))

@@ -52,7 +52,7 @@ def families_of(family: str | Mapping[Any, str], members: Sequence[str], frames:
 
 def attacks_of(hostile: Mapping[Any, str], members: Sequence[str], frames: Frames) -> dict[int, UpdateMaker]:
     """Return the attacks by the member's position; NotFoundError: there is no such member or attack."""
-    named = _by_name(hostile, members, frames, "to be hostile")
+    named = _by_name(hostile, members, frames, "to be Byzantine")
     for attack in named.values():
         if attack not in ATTACKS:
             raise NotFoundError(f"no attack {attack!r}; there are {', '.join(ATTACKS)}")

@@ -38,6 +38,15 @@ CLEAR: Final = 5.0
 """By how many per cent of its errors the others must help a series to be named."""
 NAIVE, OWN, ALONE, TOGETHER, POOLED = "naive", "best own", "alone", "together", "pooled"
 PRETRAINED: Final = "pretrained"
+MODEL_NAMES: Final = {
+    NAIVE: "naive",
+    OWN: "best local",
+    ALONE: "local",
+    TOGETHER: "federated",
+    POOLED: "centralized",
+    PRETRAINED: "pretrained",
+}
+"""The field's term for each method; the keys are released as columns and JSON keys."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +152,7 @@ def verdict(found: Sequence[Worth]) -> str:
     gain = gain_of(found)
     by_others = gain_of(found, to=ALONE)
     beside_own = _beside(gain, own)
-    beside_alone = _beside(by_others, "ledgerfed without the others")
+    beside_alone = _beside(by_others, "ledgerfed's local forecast")
     if _matters(gain) < 0 or _matters(by_others) < 0:
         advice = "do not join"
     elif _matters(gain) > 0:
@@ -156,8 +165,8 @@ def verdict(found: Sequence[Worth]) -> str:
 def verdict_alone(found: Sequence[Worth]) -> str:
     """Return in one sentence what ledgerfed gives a member that has nobody to join with."""
     return (
-        "whether joining pays cannot be said: a federation needs more members that can train. Alone, "
-        f"ledgerfed makes {_beside(gain_of(found, ALONE), 'your own best model')}"
+        "whether joining pays cannot be said: a federation needs more members that can train. The local "
+        f"forecast makes {_beside(gain_of(found, ALONE), 'your own best model')}"
     )
 
 
@@ -166,18 +175,18 @@ def details(found: Sequence[Worth]) -> Iterator[str]:
     worst = max(found, key=Worth.ratio)
     better = sum(worth.ratio() <= 1 for worth in found)
     yield (
-        f"on the tested rows, together was at least as good as the best own model for {better} of "
-        f"{len(found)} series; at worst, for {worst.series}, it made "
+        f"on the tested rows, the federated forecast was at least as good as the best local model for "
+        f"{better} of {len(found)} series; at worst, for {worst.series}, it made "
         f"{_beside(gain_of([worst]), 'that model', among=len(found))}"
     )
     gains = {worth.series: gain_of([worth], to=ALONE) for worth in found if worth.ratio() <= 1}
     helped = {name: g.percent for name, g in gains.items() if g.shown(len(found)) > 0 and g.percent >= CLEAR}
     if helped:
         named = some_of([f"{name} ({percent:.0f} %)" for name, percent in helped.items()])
-        yield f"the others help {named}: so much smaller are errors than by ledgerfed alone"
+        yield f"the others help {named}: so much smaller are federated errors than local ones"
     yield (
-        "one LightGBM on everybody's rows, for which somebody would have to be trusted with them, makes "
-        f"{_beside(gain_of(found, POOLED, TOGETHER), 'together')}"
+        "a centralized LightGBM, for which somebody would have to be trusted with all rows, makes "
+        f"{_beside(gain_of(found, POOLED, TOGETHER), 'the federated forecast')}"
     )
 
 

@@ -1,19 +1,20 @@
-"""Says in a table and in sentences what members gain from joining, and who was refused.
+"""Says in a table and in sentences what members gain from joining, and who was rejected.
 
 A sentence names a gain or a loss only where its confidence interval excludes zero (`measures.gain`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Final
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
 
 from ledgerfed.forecasting.notes import condensed
 from ledgerfed.limits import MOST_NAMED, some_of
 from ledgerfed.measures.gain import Gain, Losses, gain_over_time, standing_out
 from ledgerfed.series.frequency import Frequency, Rule
+from ledgerfed.tables.frame_columns import Columns
 from ledgerfed.tasks.forecast.simulation.backtest import Backtest
-from ledgerfed.tasks.forecast.simulation.comparison import ALONE, NAIVE, NO_DIFFERENCE, TOGETHER
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, NAIVE, NO_DIFFERENCE, TOGETHER
 from ledgerfed.tasks.forecast.simulation.rounds import Played
 
 ENOUGH_HORIZONS: Final = 4
@@ -37,6 +38,19 @@ def compared(found: Backtest, owners: Mapping[str, str] | None, *, together: boo
     }
 
 
+def by_model(rows: Sequence[Mapping[str, Any]], names: Columns) -> list[dict[str, Any]]:
+    """Return the rows of `Simulation.compare` as one for each model; only the federated one has a gain."""
+    heading = "ledgerfed-model" if "model" in (names.series, *names.keys) else "model"
+    gains = [name for name in ("gain", "gain-lo-95", "gain-hi-95") if name in rows[0]]
+    return [
+        {names.series: row[names.series], heading: model, "rmse": row[way]}
+        | {name: row[name] if way == TOGETHER else None for name in gains}
+        for row in rows
+        for way, model in MODEL_NAMES.items()
+        if way in row
+    ]
+
+
 def average_gain(found: Backtest, owners: Mapping[str, str]) -> Gain | None:
     """Return the members' mean gain from joining; None if none was compared."""
     losses = [*_by_member(found, owners).values()]
@@ -55,7 +69,7 @@ def worth_joining(
         worth = gain.of_joining()
         if gain.shown() and abs(gain.percent) < NO_DIFFERENCE:
             worth = f"joining makes practically no difference ({gain.interval()})"
-        yield f"{span(found.h, frequency)} ahead, {worth}, on average over {len(losses)} members"
+        yield f"at a horizon of {span(found.h, frequency)}, {worth}, on average over {len(losses)} members"
         each = {name: gain_over_time([own], TOGETHER, ALONE, found.h) for name, own in losses.items()}
         yield from standing_out(each, NO_DIFFERENCE)
         if tested < ENOUGH_HORIZONS * found.h:
@@ -93,7 +107,7 @@ def last_season(frequency: Frequency) -> str:
 
 
 def refusals(played: Played) -> list[tuple[str, int, str]]:
-    """Return the member, the round and the reason in words of each refused update; who sat out sent none."""
+    """Return the member, the round and the reason in words of each rejected update; who sat out sent none."""
     silent = {(one.round, one.index) for one in played.sat_out}
     return [
         (played.names[verdict.index], manifest.round, verdict.reason.words)
@@ -105,13 +119,13 @@ def refusals(played: Played) -> list[tuple[str, int, str]]:
 
 
 def setbacks(played: Played) -> Iterator[str]:
-    """Yield sentences on refused members and aborted rounds."""
+    """Yield sentences on rejected members and aborted rounds."""
     rounds: dict[str, dict[str, list[str]]] = {}
     for member, number, reason in refusals(played):
         rounds.setdefault(reason, {}).setdefault(member, []).append(str(number))
     for why, members in rounds.items():
         for who, numbers in [*members.items()][:MOST_NAMED]:
-            yield f"{who} was refused in round {', '.join(numbers)}: it {why}"
+            yield f"{who} was rejected in round {', '.join(numbers)}: it {why}"
         if others := [*members][MOST_NAMED:]:
             yield f"likewise {some_of(others)}"
     yield from (f"a round was given up: {reason}" for reason in played.given_up)

@@ -25,7 +25,7 @@ from ledgerfed.forecasting.result import Forecast
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Floats, Times
 from ledgerfed.series.frequency import Rule
-from ledgerfed.tasks.forecast.simulation.comparison import ALONE, OWN, POOLED, TOGETHER, Worth
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, OWN, POOLED, TOGETHER, Worth
 
 _LONGEST: Final = 54
 """The letters of a name that fit above a chart, or beside it."""
@@ -39,7 +39,7 @@ def saved_as(path: Path) -> Path:
 
 
 def draw(panels: Sequence[Panel], forecasts: Sequence[Forecast], *, together: bool = True) -> Figure:
-    """Return a figure with a small chart for each series: past values, forecasts and bands.
+    """Return a figure with a small chart for each series: past values, forecasts and intervals.
 
     `together`: the series belong to a federation, so the forecast without it stands beside. Warns of
     letters that no font has.
@@ -80,17 +80,17 @@ def _draw_series(chart: Axes, panel: Panel, forecast: Forecast, *, together: boo
     now = max(0, int(panel.rows_at(forecast.times[:1])[0]))
     mean = with_gaps(forecast.mean)
     past = slice(max(0, min(now, len(panel)) - max(6 * len(forecast.mean), 30)), now)
-    _line(chart, _places(panel, panel.times[past]), panel.target[past], "so far", color="0.45", linewidth=1)
+    _line(chart, _places(panel, panel.times[past]), panel.target[past], "observed", color="0.45", linewidth=1)
     single = _isolated(mean)
-    for lower, upper in (map(with_gaps, ends) for ends in forecast.bands.values()):
-        chart.fill_between(ahead, lower, upper, color="C0", alpha=0.2, linewidth=0)
+    for level, ends in forecast.bands.items():
+        lower, upper = map(with_gaps, ends)
+        label = f"{level:g} % prediction interval"
+        chart.fill_between(ahead, lower, upper, color="C0", alpha=0.2, linewidth=0, label=label)
         if single.any():  # an area needs two times
             chart.vlines(ahead[single], lower[single], upper[single], color="C0", alpha=0.3, linewidth=7)
-    _line(
-        chart, ahead, mean, f"{'together' if together else 'forecast'}, with band", color="C0", linewidth=1.8
-    )
+    _line(chart, ahead, mean, "federated" if together else "local", color="C0", linewidth=1.8)
     if together:
-        _line(chart, ahead, with_gaps(forecast.alone), "alone", color="C1", linewidth=1.2, linestyle="--")
+        _line(chart, ahead, with_gaps(forecast.alone), "local", color="C1", linewidth=1.2, linestyle="--")
     _mark_times(chart, panel)
     chart.tick_params(labelsize=7)
     for axis in (chart.xaxis, chart.yaxis):
@@ -126,21 +126,22 @@ def _isolated(values: Floats) -> Booleans:
 
 
 def draw_worth(found: Sequence[Worth], title: str) -> Figure:
-    """Return a chart with a line for each series: its errors relative to its best own model's."""
+    """Return a chart with a line for each series: its errors relative to its best local model's."""
     ordered = sorted(found, key=Worth.ratio, reverse=True)
     figure = Figure(figsize=(9, 0.3 * min(len(ordered), _MOST_NAMED) + 1.6), layout="constrained")
     chart = figure.subplots()
     rows = np.arange(len(ordered))
     for way, colour, mark in ((POOLED, "0.6", "s"), (ALONE, "C1", "D"), (TOGETHER, "C0", "o")):
         percent = [100 * (worth.ratio(way) - 1) for worth in ordered]
-        chart.plot(percent, rows, mark, color=colour, label=way, markersize=7 if way == TOGETHER else 5)
+        size = 7 if way == TOGETHER else 5
+        chart.plot(percent, rows, mark, color=colour, label=MODEL_NAMES[way], markersize=size)
     chart.axvline(0, color="0.3", linewidth=1)
     named = ordered if len(ordered) <= _MOST_NAMED else []
     fonts = fonts_for([title, *(worth.series for worth in named)])
     labels = [f"{_label(worth.series, fonts)} ({worth.own})" for worth in named]
     chart.set_yticks(rows[: len(named)], labels, fontsize=8, **_as_written(fonts))
     chart.set_xlabel(
-        f"error beside that of the {OWN} model, in per cent; further left is better", loc="right"
+        f"error relative to the {MODEL_NAMES[OWN]} model, in per cent; further left is better", loc="right"
     )
     figure.suptitle(fill(fonts.drawn(title), 110), fontsize=10, x=0.01, ha="left", **_as_written(fonts))
     chart.spines[["top", "right"]].set_visible(False)

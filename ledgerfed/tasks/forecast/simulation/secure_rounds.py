@@ -3,7 +3,7 @@
 Rules:
 - the terms are those that a founder gets by default, for the rows of the median series;
 - sums are opened as long as enough members have a batch, so a short history makes fewer than were asked for;
-- a hostile member sends what the bounds allow. Nobody is refused or named for it.
+- a Byzantine member sends what the bounds allow. Nobody is rejected or named for it.
 """
 
 from __future__ import annotations
@@ -75,5 +75,5 @@ def of_sums(played: Played, *, hostile: bool) -> str:
     count = len(played.decided)
     note = f"updates are hidden; {count} secure sum{'s' * (count != 1)} of {members} members made the model"
     if hostile:
-        note += ". A hostile member is limited by the bounds, and is neither refused nor named"
+        note += ". A Byzantine member is limited by the bounds, and is neither rejected nor named"
     return note

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import cached_property, partial
@@ -35,7 +34,9 @@ from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.released import keep_released
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import Frequency
+from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.simulation.verdicts import round_table, verdict_table
 from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
 from ledgerfed.tables.timing import Timing
 from ledgerfed.tasks.forecast.log_transform import in_logarithms, suits_logarithm
@@ -45,6 +46,7 @@ from ledgerfed.tasks.forecast.simulation.covariates import Modalities, chosen_ba
 from ledgerfed.tasks.forecast.simulation.frames import Frames
 from ledgerfed.tasks.forecast.simulation.gains import (
     average_gain,
+    by_model,
     compared,
     not_compared,
     refusals,
@@ -57,15 +59,17 @@ from ledgerfed.tasks.forecast.simulation.rounds import Played, play, steps_of
 from ledgerfed.tasks.forecast.simulation.secure_rounds import of_sums
 
 if TYPE_CHECKING:
+    import pandas as pd
     from matplotlib.figure import Figure
 
 
 class Simulation:
     """A trained federation, from which members get forecasts and comparisons; made by `simulate`.
 
-    Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used,
-    and `member_of` whose each series is. `executor` may be replaced, by None for instance when it has closed.
-    `privacy` is "open" or "secure-sum". With `play_client`, the members train that client's model.
+    Forecasts and errors are frames of the kind that was given, and the tables on rounds are pandas frames.
+    `notes` say what of the table was used, and `member_of` whose each series is. `executor` may be replaced,
+    by None for instance when it has closed. `privacy` is "open" or "secure-sum". With `play_client`, the
+    members train that client's model.
     """
 
     def __init__(
@@ -86,10 +90,12 @@ class Simulation:
         families: Mapping[str, str] | None = None,
         privacy: str = OPEN,
         play_client: PlayClient | None = None,
+        on_progress: Callable[[str], None] | None = None,
     ) -> None:
         self.privacy = privacy
         self.executor = executor
         self._play_client = play_client
+        self._progress = partial(progress_bar, on_progress=on_progress)
         self._timing = timing
         self._grouping = grouping
         self._of_members = grouping.of_members(frames)
@@ -121,7 +127,7 @@ class Simulation:
             few = f"a round needs {needed} members that can train, and {able} can"
             if self._played.sat_out:
                 few = "too few members have a batch for a secure sum"
-            self.notes += (f"{few}: each series was forecast alone",)
+            self.notes += (f"{few}: each series has only its local forecast",)
         if self._rounds and privacy != OPEN:
             self.notes += (of_sums(self._played, hostile=bool(attacks)),)
 
@@ -129,9 +135,14 @@ class Simulation:
         return "\n".join(map(visible, [*self.summary(), *self.notes]))
 
     @property
-    def model(self) -> str:
+    def model_hash(self) -> str:
         """The hash of the last certified model."""
         return to_hex(self._played.model.hash())
+
+    @property
+    def model(self) -> str:
+        """The released name of `model_hash`."""
+        return self.model_hash
 
     @property
     def played(self) -> Played:
@@ -140,7 +151,7 @@ class Simulation:
 
     @property
     def trained_together(self) -> bool:
-        """Whether there were members enough for a federation; otherwise each series was forecast alone."""
+        """Whether there were members enough for a federation; otherwise all forecasts are local."""
         return self._rounds > 0
 
     @property
@@ -169,7 +180,7 @@ class Simulation:
         return split | {name: list(cells) for name, cells in columns.items() if name != series}
 
     def summary(self) -> list[str]:
-        """Return sentences on the gain from joining, on series that failed their test, and on refusals.
+        """Return sentences on the gain from joining, on series that failed their test, and on rejections.
 
         A gain or a loss is named only where its 95 % confidence interval excludes zero.
         """
@@ -196,8 +207,8 @@ class Simulation:
     ) -> Any:
         """Return the next rows of each series: `unique_id`, `ds`, `ledgerfed`.
 
-        For every `level`, such as 80, also `ledgerfed-lo-80` and `ledgerfed-hi-80`, a band that should
-        contain 80 % of the true values. The shared model is not trained again.
+        For every `level`, such as 80, also `ledgerfed-lo-80` and `ledgerfed-hi-80`, the ends of the
+        80 % prediction interval. The global model is not trained again.
         Args:
             h: how many rows; by default the `h` given to `simulate`.
             df: newer rows, of all series or of some; then only these are forecast.
@@ -208,7 +219,7 @@ class Simulation:
             NotFoundError: `simulate` was given no such modality.
         """
         found = self.forecasts(h, df, X_df, level, modalities)
-        _warn(found.notes)
+        warn(found.notes)
         return self._frames.made(forecast_columns(found.found, self._names.series, self._names.time))
 
     def forecasts(
@@ -244,37 +255,40 @@ class Simulation:
             h: for forecasts of how many rows; by default the `h` given to `simulate`.
         """
         found = self.forecasts(h)
-        _warn(found.notes)
+        warn(found.notes)
         taken = (*self._names.keys, self._names.time)
         return self._frames.made(tried_columns(found.found, self._names.series, taken))
 
-    def compare(self, *, rivals: bool = False, per_series: bool = False) -> Any:
+    def compare(self, *, baselines: bool = False, per_series: bool = False, long: bool = False) -> Any:
         """Return each member's errors on its newest rows, forecast by models that were not trained on them.
 
-        `naive` repeats the last season, `alone` are the member's own models in ledgerfed, `together` is the
-        federation's forecast; without a federation there are only `naive` and `alone`. Root mean squared
-        errors over all horizons up to `h`, in the unit of the target; `gain` is how much smaller the error is
-        together than alone, in per cent, and `gain-lo-95` and `gain-hi-95` are the ends of its 95 %
-        confidence interval, NaN where too few rows were tested. A member's errors are the root mean squares
-        of its series'.
+        `naive` is the seasonal naive baseline, `alone` the local forecast and `together` the federated one;
+        without a federation there are only `naive` and `alone`. Root mean squared errors over all horizons up
+        to `h`, in the unit of the target; `gain` is how much smaller the federated error is than the local
+        one, in per cent, and `gain-lo-95` and `gain-hi-95` are the ends of its 95 % confidence interval, NaN
+        where too few rows were tested. A member's errors are the root mean squares of its series'.
         Args:
-            rivals: compare also with the best models outside ledgerfed, which takes minutes and the extra
+            baselines: compare also with the best models outside ledgerfed, which takes minutes and the extra
                 `compare`. `best own` is the error of the model named in `own`, `pooled` that of one LightGBM
                 on all members' rows, and `gain` is relative to `best own`. All are fitted again for each
                 forecast. There is a row for each series.
             per_series: give a row for each series, also where members have several.
+            long: give a row for each `model` with its `rmse`, as `RiskSimulation.compare` does. The models
+                are "naive", "local" and "federated", and with `baselines` "best local" and "centralized".
         Raises:
             ConfigurationError: the extra `compare` is not installed.
             InvalidValueError: no series has rows enough.
         """
-        rows = self.compare_rows(per_series=per_series) if not rivals else self.worth_rows(self.worth())
-        failed = () if rivals else self.not_compared()
+        rows = self.worth_rows(self.worth()) if baselines else self.compare_rows(per_series=per_series)
+        failed = () if baselines else self.not_compared()
         if not rows:
             raise InvalidValueError(
                 next(iter(failed), "too few rows to compare models on; give longer histories")
             )
-        _warn(failed)
-        frames = self._frames if rivals or per_series else self._of_members
+        warn(failed)
+        frames = self._frames if baselines or per_series else self._of_members
+        if long:
+            rows = by_model(rows, frames.names)
         return frames.made(
             {name: [nan if row[name] is None else row[name] for row in rows] for name in rows[0]}
         )
@@ -297,7 +311,7 @@ class Simulation:
         cutoffs = places(self.tested_rows, self.h)
         played = self._without(cutoffs[0])
         panels = self._table.panels
-        with progress_bar(len(panels) * len(cutoffs)) as tell:
+        with self._progress(len(panels) * len(cutoffs)) as tell:
             return against_rivals(
                 panels,
                 played.basis,
@@ -326,7 +340,7 @@ class Simulation:
         """Return forecasts of rows whose values are known, by a federation trained without them.
 
         The columns are those of `forecast`, and `cutoff`, the last row that a forecast was made from, the
-        target, `alone` (the member's own models) and `naive` (the last season repeated).
+        target, `alone` (the local forecast) and `naive` (the seasonal naive baseline).
         Args:
             h: how many rows a window has; by default the `h` given to `simulate`.
             n_windows: how many windows; by default as many as `compare` tests.
@@ -339,13 +353,12 @@ class Simulation:
         stride = steps if step_size is None else checked_count("step_size", step_size)
         fitting = 1 + max(0, self.tested_rows - steps) // stride
         count = fitting if n_windows is None else checked_count("n_windows", n_windows)
-        what = f"{len(panels):,} series, {steps:,} rows ahead in {count:,} windows, make {{}} forecasts"
+        what = f"{len(panels):,} series at horizon {steps:,} in {count:,} windows make {{}} forecasts"
         require_at_most(what, len(panels) * steps * count, MOST_FORECASTS, "ask for fewer windows")
         cutoffs = [steps + stride * number for number in reversed(range(count))]
         levels = checked_levels(level or ())
-        warn = partial(warnings.warn, stacklevel=4)
         played = self._without(max(cutoffs[0], self.tested_rows))
-        with progress_bar(len(panels) * count) as tell:
+        with self._progress(len(panels) * count) as tell:
             columns = windows(
                 panels,
                 played.basis,
@@ -354,16 +367,24 @@ class Simulation:
                 h=steps,
                 levels=levels,
                 names=self._names,
-                warn=warn,
+                warn=lambda note: warn([note]),
                 family=self._families,
                 executor=self.executor,
                 on_progress=tell,
             )
         return self._frames.made(columns)
 
+    def verdicts(self) -> pd.DataFrame:
+        """Return every certified round's verdict on every member that trains, with reason and weight."""
+        return verdict_table(self._played.decided, self._played.names)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: how many were admitted, who was rejected, and the model's hash."""
+        return round_table(self._played.decided, self._played.names)
+
     @property
     def refused(self) -> Any:
-        """The refused members, with round and reason in words; a frame of the kind that was given."""
+        """The rejections among the `verdicts` in their released form: a frame of the kind that was given."""
         names = (self._of_members.names.series, "round", "reason")
         found = refusals(self._played)
         return self._of_members.made(
@@ -407,7 +428,7 @@ class Simulation:
     def _forecast(
         self, panels: Sequence[Panel], steps: int, levels: Iterable[float], after: np.datetime64 | None
     ) -> Forecasts:
-        with progress_bar(len(panels)) as tell:
+        with self._progress(len(panels)) as tell:
             return forecast_all(
                 panels,
                 self._played.basis,
@@ -432,7 +453,7 @@ class Simulation:
             return Backtest(self.h)
         if self.trained_together and not played.together:
             return Backtest(self.h)
-        with progress_bar(len(panels)) as tell:
+        with self._progress(len(panels)) as tell:
             return backtested(panels, played, h=self.h, rows=rows, executor=self.executor, on_progress=tell)
 
     @property
@@ -465,7 +486,7 @@ class Simulation:
         asked = set() if df is None else {str(name) for name in frames.series(df)}
         series = [*{*frames.known, *asked}]
         checked_horizon(steps, len(asked or series))
-        with progress_bar(None) as tell:
+        with self._progress(None) as tell:
             tell(f"reading {len(series):,} series")
             table = read_series(
                 rows,
@@ -490,7 +511,7 @@ class Simulation:
         basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
         owners = [*self.member_of.values()]
         if self._play_client is not None:
-            with progress_bar(self._rounds) as tell:
+            with self._progress(self._rounds) as tell:
                 return self._play_client(
                     table.panels,
                     basis,
@@ -502,7 +523,7 @@ class Simulation:
                     owners=owners,
                     families=self._families,
                 )
-        with progress_bar(steps_of(len(owners), len(self.members), self._rounds)) as tell:
+        with self._progress(steps_of(len(owners), len(self.members), self._rounds)) as tell:
             return play(
                 table.panels,
                 basis,
@@ -517,11 +538,6 @@ class Simulation:
                 steps=self.h,
                 privacy=self.privacy,
             )
-
-
-def _warn(notes: Iterable[str]) -> None:
-    for note in notes:
-        warnings.warn(note, stacklevel=3)
 
 
 keep_released(__name__)

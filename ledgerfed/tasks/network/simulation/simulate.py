@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
@@ -29,7 +28,7 @@ from ledgerfed.neural.round_config import MemberConfig, RoundNumber, with_keys
 from ledgerfed.neural.time_limit import Turns
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Manifest, Reason
+from ledgerfed.protocol.manifest import Manifest, Verdict
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
@@ -37,11 +36,15 @@ from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
+from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds, required_best
+from ledgerfed.simulation.verdicts import is_rejected, round_table, verdict_table
+from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.simulation.apps import AppArguments, NodeConfigs, app_members
+from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.members import ROUNDS, SimulatedMembers
 from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
@@ -57,6 +60,7 @@ def simulate_network(
     clients: Iterable[Client] | Mapping[Any, Client] | str | os.PathLike[str],
     rounds: int | None = None,
     *,
+    byzantine: Mapping[Any, str] | None = None,
     members: int | None = None,
     run_config: Mapping[str, Any] | None = None,
     node_config: NodeConfigs | None = None,
@@ -93,6 +97,7 @@ def simulate_network(
             `TorchClient`; a mapping names them. The first is the founder, and gives the first weights.
             Or the folder of a Flower app, whose strategy gives the defaults below (docs/how-to/flower.md).
         rounds: by default the app's, or else 10.
+        byzantine: members that attack, by name or place in the list, and how: "sign flip".
         members: how many nodes run the app; each gets its `partition-id` and `num-partitions`.
         run_config, node_config: overrides of the app's run config; keys for all nodes, or a list with each's.
         options, python: the app's `loss_metric` and `evaluate_fn`; the interpreter that has its Flower.
@@ -143,7 +148,8 @@ def simulate_network(
         raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")
     if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):
         raise InvalidValueError(f"timeout is a number of seconds above 0, got {timeout!r}")
-    if workspace is not None and chosen.plan.gossip_steps:
+    directory = workspace_of(workspace)
+    if directory is not None and chosen.plan.gossip_steps:
         raise InvalidValueError(
             "the nodes of a workspace train one after the other, and cannot gossip; leave out workspace or "
             "gossip_steps, or run real nodes"
@@ -172,7 +178,8 @@ def simulate_network(
         return _simulated(
             founded,
             replace(chosen, plan=founded.plan),
-            directory=None if workspace is None else Path(workspace),
+            byzantine=byzantine,
+            directory=directory,
             mlflow=mlflow,
             on_round=on_round,
             on_progress=on_progress,
@@ -183,6 +190,7 @@ def _simulated(
     members: SimulatedMembers,
     chosen: RoundOptions,
     *,
+    byzantine: Mapping[Any, str] | None,
     directory: Path | None,
     mlflow: str | None,
     on_round: Callable[[int, list[Array]], object] | None,
@@ -192,12 +200,12 @@ def _simulated(
     basis, genesis, learners, rounds = members.basis, members.genesis, members.learners, members.rounds
     named = [*learners]
     agreed, running = with_agreed_sizes(
-        chosen.sizes, chosen.configuration(basis, len(named)), learners, genesis
+        chosen.sizes, chosen.configuration(basis, len(named)), with_attacks(learners, byzantine), genesis
     )
     run = NetworkRun(agreed, running, genesis, chosen.links, metrics=MetricsLog(directory))
     with (
         recording(run.metrics, named, workspace=directory, mlflow=mlflow) as record,
-        progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell,
+        progress_bar(rounds, on_progress) as tell,
     ):
         announce = announcing(tell, rounds)
         stopped: list[str] = []
@@ -217,8 +225,7 @@ def _simulated(
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     notes += (*members.finish(), *draw_notes(run.config, len(named)))
-    for note in notes:
-        warnings.warn(note, stacklevel=3)
+    warn(notes)
     notes += lighter_updates(played.decided, lambda index: repr(named[index]))
     notes += (*finish_notes(played.finish), *stopped, *members.notes)
     certified = {one.round: one.model for one in played.decided}
@@ -305,27 +312,27 @@ class NetworkSimulation:
         return history_table(self._metrics, self.members, mean=mean)
 
     def verdicts(self) -> pd.DataFrame:
-        """Return a row for each member and certified round: verdict, weight, reputation and bytes sent.
+        """Return a row for each certified round and member: verdict, weight, reputation and bytes sent.
 
-        `earned` says whether the update was admitted and new, and so has earned reputation. Of its `claimed`
-        examples, so many have `counted`; both are 0 unless it was admitted.
+        Where `rejected` is true, `verdict` has the gate's code, as `reason` has. `earned` says whether the
+        update was admitted and new, and so has earned reputation. Of its `claimed` examples, so many have
+        `counted`; both are 0 unless it was admitted.
         """
-        import pandas as pd
+        sent = {one.number: one.sent for one in self._played.rounds}
 
-        return pd.DataFrame(
-            {
-                "round": one.number,
-                "member": self.members[verdict.index],
-                "verdict": str(verdict.reason),
-                "weight": verdict.weight / ONE,
-                "reputation": one.result.reputations[verdict.index].trainer.value / ONE,
-                "bytes": one.sent.get(verdict.index, 0),
+        def of_networks(manifest: Manifest, verdict: Verdict) -> dict[str, Any]:
+            return {
+                "verdict": verdict.reason.value,  # these values are released
+                "reputation": manifest.reputations[verdict.index].trainer.value / ONE,
+                "bytes": sent[manifest.round].get(verdict.index, 0),
                 **credit_of(verdict),
             }
-            for one in self._played.rounds
-            if isinstance(one.result, Manifest)
-            for verdict in one.result.verdicts
-        )
+
+        return verdict_table(self._played.decided, self.members, of_networks)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: how many were admitted, who was rejected, and the model's hash."""
+        return round_table(self._played.decided, self.members)
 
     def _kept(self, *, best: bool) -> KeptModel:
         played = self._played
@@ -385,7 +392,7 @@ def _founded(
 
 
 def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatOut] = ()) -> Iterator[str]:
-    """Yield who sent no update, no scores or no metrics, who was refused, and which rounds were aborted."""
+    """Yield who sent no update, no scores or no metrics, who was rejected, and what was aborted."""
     yield from absences(names, played.sat_out, ())
     rounds: dict[tuple[str, str], list[str]] = {}
     silent = {(one.round, one.index) for one in played.sat_out}
@@ -404,8 +411,8 @@ def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatO
             rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
             continue
         for verdict in done.result.verdicts:
-            if verdict.is_left_out and verdict.reason is not Reason.ABSENT:
-                who = f"{names[verdict.index]!r} was refused in"
+            if is_rejected(verdict):
+                who = f"{names[verdict.index]!r} was rejected in"
                 why = f"it {verdict.reason.words}"
                 rounds.setdefault((who, why), []).append(str(done.number))
     for (who, why), numbers in rounds.items():

@@ -59,7 +59,7 @@ def flip_labels(honest: RiskTask | RiskSums | NoisySums | DescentSums) -> Task |
     return replace(honest, read=lambda: flipped)
 
 
-ATTACKS: Final[Mapping[str, Attack]] = {"flip": flip_labels}
+ATTACKS: Final[Mapping[str, Attack]] = {"label flip": flip_labels, "flip": flip_labels}
 
 
 @dataclass(frozen=True, eq=False)

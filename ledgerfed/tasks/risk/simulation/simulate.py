@@ -23,6 +23,7 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
+from ledgerfed.released import keep_released
 from ledgerfed.risk.case_table import member_table
 from ledgerfed.risk.checks import leaks
 from ledgerfed.risk.cohort import Cohort
@@ -37,7 +38,11 @@ from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.site_differences import under_other_names, with_other_codes
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.absences import absences
+from ledgerfed.simulation.byzantine import attacks_by_member
 from ledgerfed.simulation.loop import NAME
+from ledgerfed.simulation.notes import warn
+from ledgerfed.simulation.verdicts import round_table, verdict_table
+from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
@@ -49,7 +54,6 @@ from ledgerfed.tasks.risk.simulation.sites import (
     member_cohort,
     members_of,
     one_thread,
-    warn,
 )
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
@@ -75,7 +79,7 @@ def simulate_risk(
     min_units: int = 2,
     encoders: Mapping[str, Mapping[str, Any]] | None = None,
     units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
-    attacks: Mapping[Any, str | Attack] | None = None,
+    byzantine: Mapping[Any, str | Attack] | None = None,
     cache: str | Path | None = None,
     workspace: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
@@ -99,7 +103,7 @@ def simulate_risk(
         predictors, ignore, categories: the columns of `outcomes` to use, not to use, and to take for codes.
         columns: column settings by table, such as {"labs": {"hgb": {"name": "hb"}}}; those under "members"
             and a member's name are for its rows alone (`risk.own_settings`).
-        attacks: Byzantine members by name; "flip" reverses a member's outcomes.
+        byzantine: members that attack, by name, and how: "label flip", or "flip", reverses their outcomes.
         cache: a folder for the encodings of recordings and images.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
         on_progress: is told each step; by default a terminal shows them.
@@ -129,6 +133,7 @@ def simulate_risk(
         encoders=encoders,
         units=units or {},
     )
+    home = workspace_of(workspace or None)
     shown = Progress(on_progress, cache)
     hidden = Hidden.chosen(privacy, epsilon, delta, batches)
     if not isinstance(publish_units, bool | None):
@@ -141,7 +146,7 @@ def simulate_risk(
     )
     with shown.work() as work:
         found = survey(data, options, work, member_col)
-    members = members_of(found.outcomes, member_col, on_ledger=bool(workspace))
+    members = members_of(found.outcomes, member_col, on_ledger=home is not None)
     sources = sorted(members.values(), key=lambda cases: -cases.sum())
     if hidden is None:
         basis, left_out = basis_of(found, [] if publish_units is False else sources)
@@ -160,12 +165,11 @@ def simulate_risk(
         *_about(cohorts),
     ]
     warn(doubtful)
-    hostile = _attacks(attacks or {}, cohorts)
-    home = Path(workspace) if workspace else None
+    attacks = attacks_by_member(byzantine, [*cohorts], ATTACKS)
     secure = hidden.configuration(basis, cohorts) if hidden else None
     with shown.steps() as tell:
         federation = RiskFederation.train(
-            basis, cohorts, attacks=hostile, on_progress=tell, workspace=home, secure=secure
+            basis, cohorts, attacks=attacks, on_progress=tell, workspace=home, secure=secure
         )
     done = defences_of(federation)
     names = [*cohorts]
@@ -182,7 +186,7 @@ def simulate_risk(
         *caveats(secure or risk_configuration(NAME, basis, len(cohorts))),
     )
     sites = Sites(federation.basis, cohorts, data, member_col=member_col, progress=shown, settings=settings)
-    return RiskSimulation(federation, sites, hostile, notes=notes, _done=done)
+    return RiskSimulation(federation, sites, attacks, notes=notes, _done=done)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -308,24 +312,20 @@ class RiskSimulation:
         return member_table(self._defences, self.members.__getitem__)
 
     def rounds(self) -> pd.DataFrame:
-        """Return the certified rounds: admitted and refused updates, the step's size, the model's hash.
+        """Return the certified rounds: how many were admitted, who was rejected, the model's hash, the step.
 
-        A fit by descent measures no `step`, and changes the model only in its last round. It adds what each
-        `sum` held, and how many `steps` are done.
+        `refused` says in words why each other member was not admitted. A fit by descent measures no `step`,
+        and changes the model only in its last round. It adds what each `sum` held, and how many `steps` are
+        done.
         """
         decided, secure = self._federation.rounds.decided, self._federation.secure
-        frame = pd.DataFrame(
-            {
-                "round": manifest.round,
-                "admitted": sum(verdict.admitted for verdict in manifest.verdicts),
-                "refused": "; ".join(
-                    f"{self.members[v.index]} {v.reason.words}" for v in manifest.verdicts if not v.admitted
-                ),
-                "step": manifest.fit.step / ONE if manifest.fit else 0.0,
-                "converged": manifest.fit is not None and manifest.fit.converged,
-                "model": to_hex(manifest.model),
-            }
-            for manifest in decided
+        frame = round_table(decided, self.members).assign(
+            refused=[
+                "; ".join(f"{self.members[v.index]} {v.reason.words}" for v in m.verdicts if not v.admitted)
+                for m in decided
+            ],
+            step=[m.fit.step / ONE if m.fit else 0.0 for m in decided],
+            converged=[m.fit is not None and m.fit.converged for m in decided],
         )
         if secure is None or not secure.has_descent:
             return frame
@@ -342,19 +342,10 @@ class RiskSimulation:
         A fit by descent adds the `agreement` with the others that a member proved in a test, in about
         standard errors.
         """
-        secure = self._federation.secure
-        frame = pd.DataFrame(
-            {
-                "round": m.round,
-                "member": self.members[v.index],
-                "reason": v.reason.value,
-                "weight": v.weight / ONE,
-                "agreement": agreement_of(v),
-            }
-            for m in self._federation.rounds.decided
-            for v in m.verdicts
-        )
-        return frame if secure and secure.has_descent else frame.drop(columns="agreement")
+        decided, secure = self._federation.rounds.decided, self._federation.secure
+        if secure is None or not secure.has_descent:
+            return verdict_table(decided, self.members)
+        return verdict_table(decided, self.members, lambda _, verdict: {"agreement": agreement_of(verdict)})
 
     def features(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
@@ -404,12 +395,4 @@ def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis, *, by_descent: boo
                 yield f"they cannot fill {modality!r} in, so other odds ratios are partly unadjusted for it"
 
 
-def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -> dict[str, Attack]:
-    for member, attack in named.items():
-        if str(member) not in cohorts:
-            raise InvalidValueError(
-                f"attacks: {member!r} is no member; name one such as {next(iter(cohorts))!r}"
-            )
-        if isinstance(attack, str) and attack not in ATTACKS:
-            raise InvalidValueError(f"attacks: there is no attack {attack!r}; choose {', '.join(ATTACKS)}")
-    return {str(member): ATTACKS[a] if isinstance(a, str) else a for member, a in named.items()}
+keep_released(__name__)

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -29,6 +28,7 @@ from ledgerfed.risk.one_table import as_asked, for_test, roles_of
 from ledgerfed.risk.own_settings import OUTCOMES, OwnSettings
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.since_entry import OwnLog, with_entry
+from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.progress import progress_bar
 
 
@@ -47,7 +47,7 @@ class Progress:
     cache: str | Path | None
 
     def steps(self) -> AbstractContextManager[Callable[[str], None]]:
-        return progress_bar(None) if self.tell is None else nullcontext(self.tell)
+        return progress_bar(None, self.tell)
 
     @contextmanager
     def work(self) -> Iterator[Work]:
@@ -198,9 +198,3 @@ def member_cohort(basis: RiskBasis, found: Survey, member: str, cases: Flags) ->
     """Return the cohort of a member with these cases."""
     origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}
     return cohort_of(basis, found.outcomes[cases], encoded_of(found.encoded, cases), origins)
-
-
-def warn(notes: Iterable[str]) -> None:
-    """Warn the caller of the public function of each note."""
-    for note in notes:
-        warnings.warn(note, stacklevel=4)

@@ -36,6 +36,7 @@ from ledgerfed.simulation.record import KeptModel, required_best
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.network.history import history_table
+from ledgerfed.tasks.network.simulation.attacks import SignFlipping
 from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
@@ -164,22 +165,7 @@ def _who_trains(
 
 
 def _attacking(learner: Learner, attack: UpdateMaker | None) -> Learner:
-    return _Flipping(learner, attack.factor) if isinstance(attack, SignFlip) else learner
-
-
-@dataclass(frozen=True, slots=True)
-class _Flipping:
-    """A member that sends its difference times -`factor`."""
-
-    honest: Learner
-    factor: float
-
-    def train(self, vector: Vector, round_number: int) -> Trained:
-        trained = self.honest.train(vector, round_number)
-        return Trained(vector - np.float32(self.factor) * (trained.vector - vector), trained.examples)
-
-    def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
-        return self.honest.evaluate(vector, round_number)
+    return SignFlipping(learner, attack.factor) if isinstance(attack, SignFlip) else learner
 
 
 class _Absent:

@@ -28,7 +28,6 @@ from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
-from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.risk.checks import leaks, without
 from ledgerfed.risk.cohort import Cohort
@@ -40,8 +39,11 @@ from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
+from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.record import KeptModel, required_best
+from ledgerfed.simulation.verdicts import round_table, verdict_table
 from ledgerfed.tasks.network.history import history_table
+from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
@@ -52,7 +54,6 @@ from ledgerfed.tasks.risk.simulation.sites import (
     member_cohort,
     members_of,
     one_thread,
-    warn,
 )
 
 if TYPE_CHECKING:
@@ -69,6 +70,7 @@ def simulate_risk_transformer(
     member_col: str = "member",
     *,
     rounds: int = ROUNDS,
+    byzantine: Mapping[Any, str] | None = None,
     rule: str | None = None,
     top_k: float | None = None,
     bits: int | None = None,
@@ -97,7 +99,7 @@ def simulate_risk_transformer(
 ) -> RiskTransformerSimulation:
     """Train the Transformer among the members that `member_col` names, with the rounds that real nodes run.
 
-    The arguments from `rule` to `degree` are those of `simulate_network`.
+    The arguments from `byzantine` to `degree` are those of `simulate_network`.
     `options` has `steps`, `batch_size` or `learning_rate`. The other arguments are those of `simulate_risk`;
     docs/how-to/transformer.md explains the method.
     Raises:
@@ -149,7 +151,7 @@ def simulate_risk_transformer(
 
     clients = {name: client(own, seed) for seed, (name, own) in enumerate(examples.items())}
     with shown.steps() as tell:
-        played = _play(network, clients, rounds=rounds, options=round_options, tell=tell)
+        played = _play(network, clients, rounds=rounds, byzantine=byzantine, options=round_options, tell=tell)
     warn(played.notes)
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
@@ -182,7 +184,7 @@ class _TrainedNetwork:
         for number in range(1, self.run.round + 1):
             for _ in range(training.gossip_steps + 1):
                 vector = self.learners[member].train(vector, number).vector
-            tell(f"{member} alone: round {number} is over")
+            tell(f"{member}, local: round {number} is over")
         return vector
 
     def until(self, number: int) -> _TrainedNetwork:
@@ -196,13 +198,14 @@ def _play(
     clients: Mapping[str, RiskClient],
     *,
     rounds: int,
+    byzantine: Mapping[Any, str] | None,
     options: RoundOptions,
     tell: Callable[[str], None],
 ) -> _TrainedNetwork:
     basis, shards = found(next(iter(clients.values())), builtin=network.text())
     learners = {name: ClientLearner(client, basis) for name, client in clients.items()}
     config, running = with_agreed_sizes(
-        options.sizes, options.configuration(basis, len(clients)), learners, shards
+        options.sizes, options.configuration(basis, len(clients)), with_attacks(learners, byzantine), shards
     )
     run = NetworkRun(config, running, shards, options.links, keep_models=True)
     record = play_task(run, Until(rounds=rounds), announcing(tell, rounds))
@@ -243,6 +246,11 @@ class RiskTransformerSimulation:
     def members(self) -> tuple[str, ...]:
         """The members' names."""
         return tuple(self._examples)
+
+    @property
+    def model_hash(self) -> str:
+        """The hash of the last certified model."""
+        return to_hex(self._played.decided[-1].model)
 
     @one_thread()
     def predict(
@@ -323,12 +331,11 @@ class RiskTransformerSimulation:
 
     def verdicts(self) -> pd.DataFrame:
         """Return every certified round's verdict on every member, with its update's weight from 0 to 1."""
-        rows = [
-            (one.round, self.members[v.index], v.reason.value, v.weight / ONE, to_hex(one.model))
-            for one in self._played.decided
-            for v in one.verdicts
-        ]
-        return pd.DataFrame(rows, columns=["round", "member", "reason", "weight", "model"])
+        return verdict_table(self._played.decided, self.members, lambda one, _: {"model": to_hex(one.model)})
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: how many were admitted, who was rejected, and the model's hash."""
+        return round_table(self._played.decided, self.members)
 
     def history(self, *, mean: bool = False) -> pd.DataFrame:
         """Return each member's training and held-out loss by round; `mean` weights them by examples."""
