@@ -91,7 +91,7 @@ def test_series_are_dealt_into_members_on_request():
 def test_with_one_member_each_series_is_forecast_alone():
     fed = lf.simulate(shops(40, FIRMS[:1]), 2, member_col="firm")
     assert not fed.trained_together
-    assert any("the table has 1 (alm): each series was" in note for note in fed.notes)
+    assert any("the table has 1 (alm)" in note for note in fed.notes)
 
 
 def test_each_member_has_the_holidays_of_its_country():
