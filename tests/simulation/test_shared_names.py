@@ -68,7 +68,7 @@ def test_every_simulation_takes_the_shared_arguments_of_its_task(name):
     ],
 )
 @pytest.mark.filterwarnings("error::FutureWarning")
-def test_every_result_has_the_same_tables_and_rejects_the_byzantine_member(simulate, byzantine):
+def test_every_result_has_the_same_tables_and_curbs_the_byzantine_member(simulate, byzantine):
     told = []
     fed = simulate(on_progress=told.append, **({"byzantine": byzantine} if byzantine else {}))
     verdicts, rounds = fed.verdicts(), fed.rounds()
@@ -77,7 +77,10 @@ def test_every_result_has_the_same_tables_and_rejects_the_byzantine_member(simul
     assert [*rounds][:4] == ["round", "admitted", "rejected", "model"]
     assert verdicts["member"].tolist() == [*fed.members] * len(rounds)
     out = verdicts[verdicts["rejected"]]
-    assert {*out["member"]} == {*byzantine} == {*rounds["rejected"]} - {""}
+    rejected = set() if simulate is risk_transformer else {*byzantine}  # there the rule only clips it
+    assert {*out["member"]} == rejected == {*rounds["rejected"]} - {""}
+    weights = verdicts.groupby("member")["weight"].mean()
+    assert all(weights[name] < weights.drop(name).min() / 2 for name in byzantine)
     assert (out["verdict"] == (out["reason"] if simulate is network else "rejected")).all()
     assert (out["reason"].str.match(r"V\d:") & (out["weight"] == 0) & (out["why"] != "")).all()
     admitted = verdicts[verdicts["verdict"] == "admitted"]
