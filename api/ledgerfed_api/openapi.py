@@ -24,7 +24,10 @@ TAGS = [
     {"name": "risk", "description": "Risk federations: odds ratios, validation, and a member's own risks"},
     {"name": "networks", "description": "Federations that train a network: tensors, weights and metrics"},
     {"name": "results", "description": "Federations that run a plan: Table 1, survival curves and fits"},
-    {"name": "sums", "description": "Federations that hide updates: rosters, faults and the privacy budget"},
+    {
+        "name": "sums",
+        "description": "Secure aggregation: each sum's roster and faults, and the privacy budget",
+    },
     {"name": "proofs", "description": "Merkle proofs against what stands on chain"},
     {"name": "audit", "description": "Every event of the contract, forks included"},
     {"name": "operation", "description": "Health of this server, and its problem codes"},
@@ -46,7 +49,7 @@ _ITSELF = {
     },
 }
 _EVERYWHERE = {"500": "The server failed", "503": "The store cannot be read"}
-_PAGED = {"410": "A fork took back what the cursor stood on"}
+_PAGED = {"410": "The list has changed under the cursor, as by a fork"}
 _PROBLEMS = {"404": "There is no such resource", "422": "The request is malformed"}
 
 

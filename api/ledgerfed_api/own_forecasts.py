@@ -16,7 +16,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from threading import BoundedSemaphore, Lock
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import checked_horizon, require_at_most, some_of
@@ -58,7 +58,7 @@ class Asked:
         horizon, series = _single(query, "horizon"), _single(query, "series")
         levels = checked_levels(_level(text) for name, text in query if name == "level")
         require_at_most("there are {} levels", len(levels), MOST_LEVELS, "ask for fewer")
-        unknown = sorted({name for name, _ in query} - {"horizon", "level", "series"})
+        unknown = sorted({name for name, _ in query} - {"horizon", "level", "series", "limit", "cursor"})
         return cls(None if horizon is None else _horizon(horizon), levels, series, tuple(unknown))
 
     @property
@@ -70,11 +70,15 @@ class Asked:
     def notes(self) -> list[str]:
         """A note on unknown parameters; they are no error, since clients add some to get past caches."""
         names = some_of([repr(name) for name in self.unknown])
-        return [f"ignored: {names}; the parameters are horizon, level and series"] if names else []
+        return (
+            [f"ignored: {names}; the parameters are horizon, level, series, limit and cursor"]
+            if names
+            else []
+        )
 
 
-def forecasts_json(directory: Path, asked: Asked) -> str:
-    """Return the answer of /v1/forecasts; times with a zone are in UTC, and counted rows are their numbers.
+def forecasts_document(directory: Path, asked: Asked) -> dict[str, Any]:
+    """Return all rows under `forecasts`; times with a zone are in UTC, and counted rows are their numbers.
 
     Raises:
         NotFoundError: it is no node's directory, or there is no certified round or no such series.
@@ -85,13 +89,15 @@ def forecasts_json(directory: Path, asked: Asked) -> str:
     from ledgerfed.tasks.forecast.member import open_node
 
     if asked.is_plain:
-        return _json(open_node(directory).basis, newest_forecasts(directory), asked.notes, _STORED_DECIMALS)
+        return _document(
+            open_node(directory).basis, newest_forecasts(directory), asked.notes, _STORED_DECIMALS
+        )
     with _in_turn():
         return _computed(directory, asked)
 
 
-def models_json(directory: Path, asked: Asked) -> str:
-    """Return the answer of /v1/forecasts/models: those behind `forecasts_json`; it raises what that does."""
+def models_document(directory: Path, asked: Asked) -> dict[str, Any]:
+    """Return under `series` the models behind `forecasts_document`; it raises what that does."""
     from ledgerfed.forecasting.tried import as_document, tried
     from ledgerfed.tasks.forecast.kept_models import KeptModels, kept_models
     from ledgerfed.tasks.forecast.member import open_node
@@ -106,10 +112,10 @@ def models_json(directory: Path, asked: Asked) -> str:
         raise NotFoundError("there are no models to list yet; the node lists them with its next forecasts")
     else:
         kept = stored
-    return json.dumps(as_document(kept.series, dict.fromkeys(kept.series, kept.family)) | {"notes": notes})
+    return as_document(kept.series, dict.fromkeys(kept.series, kept.family)) | {"notes": notes}
 
 
-def _computed(directory: Path, asked: Asked) -> str:
+def _computed(directory: Path, asked: Asked) -> dict[str, Any]:
     from ledgerfed.forecasting.accuracy import forecast_table, kept_manifest
     from ledgerfed.tasks.forecast.member import open_node
 
@@ -118,7 +124,7 @@ def _computed(directory: Path, asked: Asked) -> str:
     table = forecast_table(found).assign(round=data.round, model=data.model)
     if data.round is not None and (manifest := kept_manifest(directory, data.round, data.model)):
         table["manifest"] = manifest
-    return _json(member.basis, table, notes, _ALL_DECIMALS)
+    return _document(member.basis, table, notes, _ALL_DECIMALS)
 
 
 def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
@@ -129,13 +135,13 @@ def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
     data, rows = member.data, member.read()
     count, steps = len(rows.panels) if asked.series is None else 1, asked.horizon or data.horizon
     require_at_most("the request is for {} series", count, MOST_SERIES, _ELSEWHERE)
-    what = f"{count:,} series, {steps:,} rows ahead, make {{}} forecasts"
+    what = f"{count:,} series at horizon {steps:,} make {{}} forecasts"
     require_at_most(what, count * steps, MOST_ROWS, f"choose a shorter horizon, {_ELSEWHERE}")
     found = member.forecasts_from(rows, steps, asked.levels or LEVELS, asked.series)
     return found.found, [*asked.notes, *rows.notes, *found.notes]
 
 
-def _json(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int) -> str:
+def _document(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int) -> dict[str, Any]:
     from ledgerfed.forecasting.frame import TIME
     from ledgerfed.series.frequency import Rule
 
@@ -143,8 +149,7 @@ def _json(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int
         table = table.assign(**{name: basis.frequency.ticks(table[name]) for name in (TIME, "cutoff")})
     rows = json.loads(table.to_json(orient="records", date_format="iso", double_precision=decimals))
     source = {name: rows[0][name] if rows else None for name in ("round", "model")}
-    document = {"target": basis.target, "unit": basis.unit, **source, "notes": notes, "forecasts": rows}
-    return json.dumps(document, separators=(",", ":"))
+    return {"target": basis.target, "unit": basis.unit, **source, "notes": notes, "forecasts": rows}
 
 
 @contextmanager

@@ -8,6 +8,7 @@ Rules:
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
 LEVEL: Final = 95.0
 OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "window"})
 """The encoders whose whole input stands in their table."""
+_BETWEEN_REASONS: Final = re.compile(r"(?<=\.\d\d\)); ")
+"""A reason ends with its log odds, as in `Age 88 (+0.52)`; a variable's name may have a semicolon."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -117,9 +120,7 @@ class _Snapshot:
         try:
             own = self._member.cohort()
         except LedgerFedError as error:
-            notes.append(
-                f"the risks are the shared model's alone, without the member's own outcomes: {error}"
-            )
+            notes.append(f"the risks are only the shared model's, without the member's own outcomes: {error}")
         return Predictor.of(self._member.basis, last.model, last.fit, own, last.weight), notes
 
     @cached_property
@@ -220,6 +221,7 @@ def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[
             "lower": 0.0 if isnan(lower) else lower,
             "upper": 1.0 if isnan(upper) else upper,
             "has_interval": not isnan(lower),
+            "reason_list": _BETWEEN_REASONS.split(row["reasons"]) if row["reasons"] else [],
             "since_entry": row.get("since_entry"),
             "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
             **{name: row[name] for name in ("risk", "baseline", "reasons", "doubts", "clipped")},

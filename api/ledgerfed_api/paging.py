@@ -1,7 +1,12 @@
-"""Lists, a page at a time, by key."""
+"""Lists, a page at a time, by key.
+
+Every list takes `limit` and `cursor`, and answers with `items`, `next_cursor` and `next`. Without `limit`, a
+route that takes `PageAsked` gives DEFAULT_LIMIT items, and one that takes `WholeAsked` all.
+"""
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Generic, TypeVar
@@ -16,8 +21,10 @@ from ledgerfed_api.view import View
 
 DEFAULT_LIMIT = 50
 MAX_LIMIT = 200
+_ALL = sys.maxsize
 _T = TypeVar("_T")
 Key = tuple[int | str, ...]
+_Cursor = Annotated[str | None, Query(max_length=512, description="next_cursor of the page before")]
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +46,11 @@ class PageRequest:
         """Whether this is the first page of the unfiltered list, at the usual size."""
         return self.limit == DEFAULT_LIMIT and self.cursor is None and not self.filters
 
+    @property
+    def is_whole(self) -> bool:
+        """Whether all items are asked for."""
+        return self.limit == _ALL and self.cursor is None
+
 
 @dataclass(frozen=True, slots=True)
 class Cut(Generic[_T]):
@@ -52,14 +64,24 @@ class Cut(Generic[_T]):
 def page_request(
     request: Request,
     limit: Annotated[int, Query(ge=1, le=MAX_LIMIT, description="Items on a page")] = DEFAULT_LIMIT,
-    cursor: Annotated[str | None, Query(max_length=512, description="next_cursor of the page before")] = None,
+    cursor: _Cursor = None,
 ) -> PageRequest:
     """Read `limit` and `cursor`; every other parameter is a filter."""
     filters = [(k, v) for k, v in request.query_params.multi_items() if k not in ("limit", "cursor")]
     return PageRequest(request.url.path, urlencode(sorted(filters)), limit, cursor)
 
 
+def whole_request(
+    request: Request,
+    limit: Annotated[int | None, Query(ge=1, description="Items on a page; default: all")] = None,
+    cursor: _Cursor = None,
+) -> PageRequest:
+    """Read the same for a list that is whole without `limit`."""
+    return page_request(request, limit or _ALL, cursor)
+
+
 PageAsked = Annotated[PageRequest, Depends(page_request)]
+WholeAsked = Annotated[PageRequest, Depends(whole_request)]
 
 
 def cut(
@@ -102,6 +124,30 @@ def cut_list(
         return [item for item in items if after is None or key_of(item) > after][:limit]
 
     return cut(view, key, asked, behind, key_of)
+
+
+def cut_in_order(
+    view: View | None,
+    key: CursorKey,
+    asked: PageRequest,
+    items: Sequence[_T],
+    version: str,
+    wanted: Callable[[_T], bool] = lambda _: True,
+) -> Cut[_T]:
+    """Return the page that was asked for of a list in memory, whose items keep their places in a `version`.
+
+    Raises:
+        CursorStaleError: the cursor is of another version; and as `cut`.
+    """
+
+    def behind(after: Key | None, limit: int) -> Sequence[tuple[int, _T]]:
+        if after is not None and after[0] != version:
+            raise CursorStaleError("the list has changed since the cursor was made; start again without it")
+        done = 0 if after is None else int(after[1])
+        return [(place, item) for place, item in enumerate(items[done:], done + 1) if wanted(item)][:limit]
+
+    page = cut(view, key, asked, behind, lambda placed: (version, placed[0]))
+    return Cut([item for _, item in page.items], page.next_cursor, page.next)
 
 
 def _require_fresh(view: View, position: Position) -> None:

@@ -6,22 +6,22 @@ from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from datetime import UTC, datetime
 from math import ldexp
-from typing import Any, Final
+from typing import Any, Final, cast
 
-from ledgerfed.audit.conduct import conduct_of
+from ledgerfed.audit.conduct import conduct_of, is_refusal
 from ledgerfed.audit.networks import layout_of
 from ledgerfed.consensus import scheme_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Verdict
+from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.risk_basis import read_risk_basis
-from ledgerfed.protocol.score import GATED, NOT_HELD
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
@@ -87,23 +87,36 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
             ("admitted", "rejected", "drift", "stabilised", "aggregation", "scorers", "fit", "sum")
         )
         return schemas.Round(**_round_fields(view, found), **nothing, fallen=fell)
-    refused = [v for v in decided.verdicts if v.is_left_out]
     opened, is_weighed = sum_of(view, found), not (decided.fit or decided.sums)
     has_drift = view.config is None or scheme_of(view.config).has_drift
     return schemas.Round(
         **_round_fields(view, found),
         admitted=[v.index for v in decided.verdicts if v.admitted],
-        rejected=[
-            schemas.Rejection(node=v.index, reason=v.reason, standing=conduct_of(v.reason)) for v in refused
-        ],
+        rejected=[_rejection(v) for v in decided.verdicts if v.is_left_out],
         drift=schemas.Drift(**decided.drift.document()) if is_weighed and has_drift else None,
         stabilised=decided.stabilised,
-        aggregation=schemas.Aggregation(**decided.aggregation.document()) if is_weighed else None,
+        aggregation=_aggregation(decided.aggregation.document()) if is_weighed else None,
         scorers=[schemas.Scorer(**scorer.document()) for scorer in decided.scorers],
         fallen=fell,
         fit=_fit(decided.fit.document()) if decided.fit else None,
         sum=schemas.Sum(**asdict(opened)) if opened else None,
     )
+
+
+def verdict_of(reason: Reason) -> schemas.Verdict:
+    """Return what became of an update with this reason."""
+    return "rejected" if is_refusal(reason) else cast(schemas.Verdict, conduct_of(reason))
+
+
+def _rejection(found: Verdict) -> schemas.Rejection:
+    reason = found.reason
+    return schemas.Rejection(
+        node=found.index, reason=reason, verdict=verdict_of(reason), standing=conduct_of(reason)
+    )
+
+
+def _aggregation(document: dict[str, Any]) -> schemas.Aggregation:
+    return schemas.Aggregation(**document, byzantine=document["hostile"])
 
 
 def _fit(document: dict[str, Any]) -> schemas.Fit:
@@ -153,12 +166,24 @@ def update(evidence: RoundEvidence, verdict: Verdict) -> schemas.Update:
         opening=_opening(evidence, node),
         admitted=verdict.admitted,
         reason=verdict.reason,
+        verdict=verdict_of(verdict.reason),
         standing=conduct_of(verdict.reason),
-        score=verdict.score,
-        heard=list(verdict.heard),
+        **score_fields(verdict),
         weight=verdict.weight,
+        weight_value=verdict.weight / ONE,
         measures=dict(verdict.measures),
     )
+
+
+def score_fields(verdict: Verdict | None) -> dict[str, Any]:
+    """Return an update's score and those heard, in Q16 and as real numbers; genesis has no `verdict`."""
+    score, heard = (None, []) if verdict is None else (verdict.score, [*verdict.heard])
+    return {
+        "score": score,
+        "heard": heard,
+        "score_value": None if score is None else score / ONE,
+        "heard_values": [one / ONE for one in heard],
+    }
 
 
 def score_vectors(evidence: RoundEvidence) -> list[schemas.ScoreVector]:
@@ -174,6 +199,9 @@ def score_vectors(evidence: RoundEvidence) -> list[schemas.ScoreVector]:
             scores=[names.get(score, score) for score in revealed[said.index].scores]
             if said.index in revealed
             else None,
+            score_values=[None if score in names else score / ONE for score in revealed[said.index].scores]
+            if said.index in revealed
+            else None,
         )
         for said in evidence.commitments
     ]
@@ -181,6 +209,7 @@ def score_vectors(evidence: RoundEvidence) -> list[schemas.ScoreVector]:
 
 def reputation(record: ReputationRecord) -> schemas.Reputation:
     """Return a reputation with the values that its integers stand for."""
+    trainer, validator = Evidence(record.a, record.b).value, Evidence(record.va, record.vb).value
     return schemas.Reputation(
         round=record.round,
         a=record.a,
@@ -188,8 +217,10 @@ def reputation(record: ReputationRecord) -> schemas.Reputation:
         va=record.va,
         vb=record.vb,
         quarantined_until=record.quarantined_until,
-        trainer=Evidence(record.a, record.b).value,
-        validator=Evidence(record.va, record.vb).value,
+        trainer=trainer,
+        validator=validator,
+        trainer_value=trainer / ONE,
+        validator_value=validator / ONE,
     )
 
 

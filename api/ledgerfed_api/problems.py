@@ -37,7 +37,7 @@ CATALOGUE: Mapping[str, Kind] = {
     "invalid-request": Kind(422, "The request is malformed", "See errors for each field and correct it."),
     "invalid-value": Kind(422, "A value is not allowed", "See detail and correct the value."),
     "invalid-cursor": Kind(404, "The list has no such page", "Start again without a cursor."),
-    "cursor-stale": Kind(410, "A fork took back what the cursor stood on", "Start again without a cursor."),
+    "cursor-stale": Kind(410, "The list has changed under the cursor", "Start again without a cursor."),
     "not-found": Kind(404, "There is no such resource", "Follow the links of the collection above it."),
     "key-required": Kind(
         401,
@@ -90,7 +90,7 @@ class CursorError(InvalidValueError):
 
 
 class CursorStaleError(LedgerFedError):
-    """A fork took back the block that the cursor was made at."""
+    """A fork took back the block that the cursor was made at, or the list was computed anew."""
 
     code = "cursor-stale"
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pydantic import Field
 
 from ledgerfed.audit.study import State
-from ledgerfed_api.schemas import Hash, Meta, Schema
+from ledgerfed_api.schemas import Hash, Meta, Page, Schema
 
 
 class LogRank(Schema):
@@ -53,8 +53,8 @@ class MemberSize(Schema):
     allows_restart: bool = Field(description="The plan may begin again without it if it leaves")
 
 
-class ResultList(Schema):
-    """How far the plan is, and all its analyses."""
+class ResultList(Page):
+    """How far the plan is, and its analyses in its order."""
 
     round: int = Field(description="The round that certified these tables; 0 before the first sum")
     model: Hash = Field(description="The certified model, which holds totals and tables")
@@ -65,8 +65,7 @@ class ResultList(Schema):
     )
     members: list[MemberSize]
     notes: list[str]
-    results: list[Result]
-    meta: Meta
+    items: list[Result]
 
 
 class ResultAnswer(Schema):

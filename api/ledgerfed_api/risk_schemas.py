@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 from pydantic import AfterValidator, Field, StrictBool, StrictInt
 
 from ledgerfed.measures.figures import NO_DEVICE, SELF_REPORTED
-from ledgerfed_api.schemas import Hash, Meta, Page, Schema
+from ledgerfed_api.schemas import Hash, Meta, Page, Schema, replaced_by
 
 MOST_CASES: Final = 1000
 MOST_COLUMNS: Final = 512
@@ -41,7 +41,7 @@ class WithheldTerm(Schema):
     modality: str
     feature: str
     coefficient: Real = Field(description="The model predicts with it; it is no estimate of an effect")
-    reason: str = Field(
+    reasons: list[str] = Field(
         description="One or more of masked, cut, separation, collinear and constant; or `no interval` after "
         "a fit by descent, which publishes no precision"
     )
@@ -60,7 +60,7 @@ class MemberCases(Schema):
     reasons: list[str] = Field(description="Why fewer count")
 
 
-class OddsRatioList(Schema):
+class OddsRatioList(Page):
     """The terms of the model that a round left, without the columns that its ridge switches off."""
 
     round: int
@@ -73,7 +73,6 @@ class OddsRatioList(Schema):
     notes: list[str] = Field([], description="What weights, masks, limits and the ridge did to the model")
     members: list[MemberCases] = Field([], description="How many of each member's cases count")
     notice: str = NO_DEVICE
-    meta: Meta
 
 
 class RocPoint(Schema):
@@ -96,7 +95,7 @@ class CalibrationGroup(Schema):
 
 
 class MemberGain(Schema):
-    """What a member reports of the federated model, and of a local one of its own data alone."""
+    """What a member reports of the federated model, and of its local one."""
 
     node: int
     cases: int
@@ -108,7 +107,7 @@ class MemberGain(Schema):
 
 
 class Validation(Schema):
-    """The admitted members' reports together."""
+    """The admitted members' reports, pooled."""
 
     cases: int
     events: int
@@ -152,10 +151,9 @@ class Modality(Schema):
     lacking: list[int]
 
 
-class ModalityList(Schema):
+class ModalityList(Page):
     round: int
     items: list[Modality]
-    meta: Meta
 
 
 class NewtonStep(Schema):
@@ -190,7 +188,11 @@ class Risk(Schema):
     )
     baseline: Real
     contributions: dict[str, Real] = Field(description="By modality; 0 for one that the case lacks")
-    reasons: str = Field(description="The variables that raise the risk most, with values and log odds")
+    reason_list: list[str] = Field(
+        description="The variables that raise the risk most, with values and log odds, the largest first; "
+        "only `no data` for a case that has none"
+    )
+    reasons: str = Field(**replaced_by("reason_list"))
     doubts: str = Field("", description="Values far from the model's range, and what was done with them")
     clipped: str = Field("", description="Other extreme values, each with the value that it was cut to")
     since_entry: Real | None = Field(

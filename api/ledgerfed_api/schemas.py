@@ -1,11 +1,12 @@
 """What the API answers with. Hashes and addresses are lower-case 0x hex, blocks are numbers, Q16: 65536 is 1.
 
+A score, weight or reputation in Q16 has a twin that ends in `_value`, which is the real number.
 Numbers beyond 2^53 (the 64-bit values of a model) are decimal strings, because JSON readers lose digits.
 """
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -17,15 +18,24 @@ Hash = Annotated[str, Field(pattern="^0x[0-9a-f]{64}$", examples=["0x" + "5e" * 
 Address = Annotated[str, Field(pattern="^0x[0-9a-f]{40}$", examples=["0x" + "5f" * 20])]
 Signature = Annotated[str, Field(pattern="^0x[0-9a-f]{130}$", examples=["0x" + "a1" * 64 + "1b"])]
 Q16 = Annotated[int, Field(description="65536 is 1", examples=[49152])]
+Share = Annotated[float, Field(ge=0, le=1, examples=[0.75])]
+Score = Annotated[float, Field(ge=-1, le=1, examples=[0.015625])]
 Decimal = Annotated[str, Field(pattern="^-?[0-9]+$", description="An integer", examples=["-1099511627776"])]
 Sentinel = Literal["NOT_HELD", "GATED"]
 Phase = Literal["GENESIS", "OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED", "DISPUTED"]
 Task = Literal["forecast", "risk", "network", "statistics"]
 Mode = Literal["open", "secure-sum"]
-_STANDING = (
-    "missing: no update came, or too few of its shares, as after a crash; refused: it failed a check; "
-    "breach: a fault is proven; not-drawn: no update was due"
+Verdict = Literal["admitted", "rejected", "missing", "not-drawn"]
+_VERDICT = (
+    "rejected: it failed a check, or a fault is proven; missing: no update came, or too few of its shares, "
+    "as after a crash; not-drawn: no update was due"
 )
+_STANDING = "As `verdict`, but a rejected update is `breach` if a fault is proven, and else `refused`"
+
+
+def replaced_by(name: str) -> dict[str, Any]:
+    """Return the arguments of `Field` for a released field that another one replaces."""
+    return {"description": f"Deprecated: use `{name}`", "json_schema_extra": {"deprecated": True}}
 
 
 class Schema(BaseModel):
@@ -47,11 +57,16 @@ class Meta(Schema):
     )
 
 
-class Page(Schema):
+class Paged(Schema):
     """One page of a list. `next` is the path of the page after it, null on the last."""
 
     next_cursor: str | None = Field(examples=[None])
     next: str | None = Field(examples=[None])
+
+
+class Page(Paged):
+    """One page of a list that is read from the chain."""
+
     meta: Meta
 
 
@@ -209,7 +224,7 @@ class FederationAnswer(Schema):
     meta: Meta
 
 
-class FederationList(Schema):
+class FederationList(Paged):
     items: list[Federation]
 
 
@@ -300,6 +315,7 @@ class RoundList(Page):
 class Rejection(Schema):
     node: int
     reason: str = Field(examples=["V7:outlier"])
+    verdict: Verdict = Field(description=_VERDICT)
     standing: Conduct = Field(description=_STANDING)
 
 
@@ -312,10 +328,11 @@ class Drift(Schema):
 
 
 class Aggregation(Schema):
-    """The robust rule of a round, and how many hostile updates it was to stand."""
+    """The robust rule of a round, and how many Byzantine updates it tolerates."""
 
     rule: str
-    hostile: int
+    byzantine: int
+    hostile: int = Field(**replaced_by("byzantine"))
     mixing: bool = Field(description="Every update was first averaged with its nearest neighbours")
 
 
@@ -336,10 +353,10 @@ class Fit(Schema):
         description="Mean square of the coefficients' moves in standard errors, Q16; 0 of a descent"
     )
     converged: bool = Field(
-        description="No round is due until there are new outcomes; of secure sums, all planned are in"
+        description="No round is due until there are new outcomes; in one pass, all planned sums are in"
     )
     cases: int = Field(
-        description="As the updates with weight declare; of secure sums all so far, 0 with noise"
+        description="As the updates with weight declare; with secure aggregation all so far, 0 with noise"
     )
     events: int
     design_effect: int = Field(description="By how much cases of one unit inflate variances, Q16")
@@ -458,10 +475,16 @@ class Update(Schema):
     opening: Opening | None = Field(description="Null when the opening never came")
     admitted: bool
     reason: str = Field(examples=["admitted"])
+    verdict: Verdict = Field(description=_VERDICT)
     standing: Conduct = Field(description=_STANDING)
     score: Q16 | None = Field(description="Lower median of the scores heard, Q16; null if updates are hidden")
     heard: list[int] = Field(description="The validators' scores that counted, Q16", examples=[[998, 1042]])
     weight: Q16 = Field(description="Factor on the node's information, Q16")
+    score_value: Score | None = Field(
+        description="`score` as a number up to 1; below 0, the update does harm"
+    )
+    heard_values: list[Score] = Field(description="`heard` as such numbers")
+    weight_value: float = Field(description="`weight` as a real number")
     measures: dict[str, int] = Field(
         description="The integers that the gates looked at", examples=[{"distance": 1734}]
     )
@@ -486,19 +509,21 @@ class ScoreVector(Schema):
     signature: Signature
     salt: Hash | None
     scores: list[int | Sentinel] | None = Field(
-        description="Q16; NOT_HELD: the opening never reached this validator; GATED: refused unscored",
+        description="Q16; NOT_HELD: the opening never reached this validator; GATED: rejected unscored",
         examples=[[1042, "GATED", "NOT_HELD", 998]],
+    )
+    score_values: list[Score | None] | None = Field(
+        description="`scores` as numbers from -1 to 1; null for NOT_HELD and GATED"
     )
 
 
-class ScoreList(Schema):
+class ScoreList(Page):
     round: int
     score_root: Hash | None
     receipts: bool = Field(
         description="Updates are summed, not scored: 65536 says that the validator holds it, or its share"
     )
     items: list[ScoreVector]
-    meta: Meta
 
 
 class Signed(Schema):
@@ -530,11 +555,10 @@ class CertificateAnswer(Schema):
     meta: Meta
 
 
-class CertificateList(Schema):
+class CertificateList(Page):
     """Every certificate that a round had, oldest first; at most the last one stands."""
 
     items: list[Certificate]
-    meta: Meta
 
 
 class Coefficient(Schema):
@@ -669,6 +693,8 @@ class Reputation(Schema):
     quarantined_until: int
     trainer: Q16 = Field(description="Reputation as a trainer, Q16")
     validator: Q16 = Field(description="Reputation as a validator, Q16")
+    trainer_value: Share = Field(description="`trainer` as a number from 0 to 1")
+    validator_value: Share = Field(description="`validator` as a number from 0 to 1")
 
 
 class ReputationList(Page):
@@ -756,6 +782,8 @@ class ReputationProof(Schema):
     reputation: Reputation
     score: Q16 | None = Field(description="What the round scored the node's update with")
     heard: list[int] = Field(description="The scores that it is the lower median of")
+    score_value: Score | None = Field(description="`score` as a number from -1 to 1")
+    heard_values: list[Score] = Field(description="`heard` as such numbers")
     result: Hash = Field(description="Binds score and heard; EMPTY without a score")
     leaf: Hash
     depth: int

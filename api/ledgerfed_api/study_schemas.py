@@ -9,7 +9,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from ledgerfed_api.schemas import Address, Check, Hash, Schema
+from ledgerfed_api.schemas import Address, Check, Hash, Paged, Schema
 
 Time = Annotated[str, Field(json_schema_extra={"format": "date-time"}, examples=["2026-03-02T08:00:00Z"])]
 EventKind = Literal["propose", "approve", "decline", "leave", "close", "start"]
@@ -82,12 +82,10 @@ class StudyItem(Schema):
     links: StudyLinks
 
 
-class StudyList(Schema):
+class StudyList(Paged):
     """One page of the studies, oldest first. `next` is the path of the page after it, null on the last."""
 
     items: list[StudyItem]
-    next_cursor: str | None = Field(examples=[None])
-    next: str | None = Field(examples=[None])
 
 
 class DisclosureSection(Schema):

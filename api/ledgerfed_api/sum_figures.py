@@ -30,6 +30,8 @@ def sum_figures(view: View, newest_first: Sequence[RoundRecord]) -> SumFigures:
     """Return the sums of these rounds; NotFoundError: updates are open, as far as is known here."""
     config = view.newest_config()
     if config.privacy is None:
-        raise NotFoundError("this federation's updates are open, and it has no secure sums; see rounds")
+        raise NotFoundError(
+            "this federation's updates are open, and it uses no secure aggregation; see rounds"
+        )
     sums = (sum_as_known(view, found) for found in reversed(newest_first))
     return SumFigures.of(config, view.state, filter(None, sums))

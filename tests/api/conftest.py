@@ -111,3 +111,14 @@ def serve(
 def serve_with_room(serve: Callable[..., Served]) -> Served:
     """A server of a new federation that has an owner and room for more nodes."""
     return serve(empty=True, chain_options={"room": 2, "owner": b"\x11" * 20})
+
+
+@pytest.fixture(scope="session")
+def pages() -> Callable[[TestClient, str], list[list]]:
+    """Follow `next` from a path, and return the items of each page."""
+
+    def walk(client: TestClient, path: str) -> list[list]:
+        page = client.get(path).json()
+        return [page["items"], *(walk(client, page["next"]) if page["next"] else ())]
+
+    return walk

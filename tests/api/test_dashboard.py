@@ -82,7 +82,7 @@ def test_a_forecast_is_drawn_with_both_intervals_after_what_was_observed(member)
     chart, _ = charts(member.home.get("/forecasts").text).values()
     truth = visits(KNOWN + np.arange(3, 6))
     assert curves(chart)["observed"][-3:] == [truth[0], None, None]
-    assert curves(chart)["forecast"][-3:] == [None, truth[1] + 10, truth[2] + 20]
+    assert curves(chart)["federated"][-3:] == [None, truth[1] + 10, truth[2] + 20]
     assert chart["labels"][-1] == "2026-03-21"
     ends = {
         band["name"]: (band["low"][-1] - truth[2], band["high"][-1] - truth[2]) for band in chart["bands"]

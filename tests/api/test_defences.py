@@ -79,7 +79,7 @@ def test_rest_and_the_dashboard_say_it(directory, walk):
         latest = f"/v1/federations/0x{walk.federation.contract.hex()}/rounds/latest"
         found = client.get(f"{latest}/coefficients").json()
         assert [term["feature"] for term in found["items"]] == ["lactate.last", "embedding.0", "intercept"]
-        assert [(term["feature"], term["reason"]) for term in found["withheld"]] == [("age", "separation")]
+        assert [(term["feature"], term["reasons"]) for term in found["withheld"]] == [("age", ["separation"])]
         assert [member["counted"] for member in found["members"]] == [120] * 4 + [0]
         assert any(note.startswith(SEPARATION) for note in found["notes"])
         by_hash = latest.replace("rounds/latest", f"models/{found['model']}")

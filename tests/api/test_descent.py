@@ -124,7 +124,7 @@ def test_there_is_no_model_before_the_last_step(early):
 def test_during_a_refit_the_finished_model_answers_without_public_intervals(refit):
     found = refit.get("/rounds/latest/coefficients").json()
     assert found["withheld"] == refit.get("/rounds/5/coefficients").json()["withheld"]
-    assert (found["items"], [term["reason"] for term in found["withheld"]]) == ([], ["no interval"] * 4)
+    assert (found["items"], [term["reasons"] for term in found["withheld"]]) == ([], [["no interval"]] * 4)
     lactate = found["withheld"][0]
     assert lactate["odds_ratio"] == pytest.approx(np.exp(lactate["per"] * lactate["coefficient"]), rel=1e-4)
     assert NO_INTERVALS in found["notes"]

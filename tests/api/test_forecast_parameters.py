@@ -133,9 +133,40 @@ def test_with_a_full_queue_only_stored_forecasts_are_served(client, monkeypatch)
 def test_the_models_are_those_behind_the_forecasts_with_the_same_parameters(home, client):
     answer = client.get("/v1/forecasts/models", params={"series": "S&üd", "horizon": 9, "round": 1})
     listed = called("models", "--dir", str(home), "--json", "--series=S&üd", "--horizon=9").document
-    assert answer.json()["series"] == listed["series"]
+    (series,), (wanted,) = answer.json()["items"], listed["series"]
+    models = [{**one, "local_weight": one["weight_alone"]} for one in wanted["models"]]
+    assert [series] == answer.json()["series"] == [{**wanted, "models": models}]
     assert [one["series"] for one in listed["series"]] == ["S&üd"]
     assert answer.json()["notes"][0].startswith("ignored: 'round'")
     assert answer.headers["Ignored-Parameters"] == "round"
     assert client.get("/v1/forecasts/models?series=nowhere").status_code == 404
     assert client.get("/v1/forecasts/models?horizon=0").status_code == 422
+
+
+@pytest.mark.parametrize(
+    ("query", "levels"), [("", [80, 95]), ("level=97.5&level=9&series=North", [9, 97.5])]
+)
+def test_items_are_the_released_rows_under_the_common_names(client, pages, query, levels):
+    answer = client.get(f"/v1/forecasts?{query}").json()
+    assert (answer["level"], answer["next"], len(answer["items"])) == (levels[-1], None, 2)
+    for item, row in zip(answer["items"], answer["forecasts"], strict=True):
+        ends = [(one, row[f"ledgerfed-lo-{one}"], row[f"ledgerfed-hi-{one}"]) for one in levels]
+        assert [(one["level"], one["lower"], one["upper"]) for one in item["intervals"]] == ends
+        assert (item["lower"], item["upper"]) == ends[-1][1:]
+        names = {"forecast": "ledgerfed", "local": "alone", "baseline": "naive", "ds": "ds"}
+        assert {new: item[new] for new in names} == {new: row[old] for new, old in names.items()}
+    assert pages(client, f"/v1/forecasts?{query}&limit=1") == [[item] for item in answer["items"]]
+
+
+def test_paging_fits_nothing_and_does_not_mix_two_forecasts(client, no_fit, monkeypatch, home):
+    first = client.get("/v1/forecasts?limit=1")
+    assert (first.json()["notes"], len(first.json()["forecasts"])) == ([], 1)
+    assert "Ignored-Parameters" not in first.headers
+    newer = newest_forecasts(home).assign(ledgerfed=0.0)
+    monkeypatch.setattr("ledgerfed.forecasting.accuracy.newest_forecasts", lambda _: newer)
+    assert client.get(first.json()["next"]).status_code == 410
+
+
+def test_the_models_are_paged_by_series(client, pages):
+    found = pages(client, "/v1/forecasts/models?horizon=1&limit=1")
+    assert [[item["series"] for item in page] for page in found] == [["North"], ["S&üd"]]

@@ -61,7 +61,7 @@ def test_a_new_round_appears_without_a_reload(running: tuple[str, Path], tmp_pat
         assert browser.errors(url) == []
 
 
-def test_a_visitors_browser_computes_the_fingerprint_that_the_ledger_took_down(
+def test_a_visitors_browser_computes_the_root_that_the_ledger_recorded(
     running: tuple[str, Path], tmp_path: Path
 ) -> None:
     url, _ = running

@@ -64,14 +64,16 @@ def words(page):
     return " ".join(unescape(re.sub("<[^>]*>", " ", page.text)).split())
 
 
-def test_the_resources_and_the_page_have_the_certified_tables(serve):
+def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     study = study_of(finished_walk())
     client, path = serve(finished_walk())
     answer, wanted = client.get(f"{path}/results").json(), study.document(namer(NAMES))
-    assert {key: answer[key] for key in wanted} == wanted
+    tables = wanted.pop("results")
+    assert ({key: answer[key] for key in wanted}, answer["items"]) == (wanted, tables)
+    assert pages(client, f"{path}/results?limit=4") == [tables[:4], tables[4:]]
     assert (answer["state"], answer["awaited"], answer["round"]) == ("finished", [], answer["sums"])
     assert [member["size"] for member in answer["members"]] == [256, 128, 256, 64, 128]
-    assert client.get(f"{path}/results/hazard").json()["result"] == answer["results"][4]
+    assert client.get(f"{path}/results/hazard").json()["result"] == answer["items"][4]
     page = client.get("/results")
     links = re.findall('href="([^"]*.csv)"', page.text)
     tables = [csv_of(shown) for shown in study.tables(namer(NAMES)).values() if shown.rows]
@@ -94,7 +96,7 @@ def test_the_resources_and_the_page_have_the_certified_tables(serve):
 def test_in_the_middle_of_a_plan_the_node_here_tells_who_is_awaited(serve, tmp_path):
     client, path = serve(after(2, walk_of()))
     answer = client.get(f"{path}/results").json()
-    assert [one["status"] for one in answer["results"]][:3] == ["done", "done", "running"]
+    assert [one["status"] for one in answer["items"]][:3] == ["done", "done", "running"]
     assert (answer["state"], answer["awaited"]) == ("running", None)
     assert "its sums are not all in" in client.get(f"{path}/results/death.csv").json()["detail"]
     note = {"at": int(time.time()), "under_way": {"round": 3, "phase": Phase.OPEN, "heard": [0, 2, 3]}}
@@ -124,7 +126,7 @@ def test_hostile_names_stay_text_and_their_tables_can_be_reached(serve):
         assert MARKUP not in page.text
         assert not {"\x1b", "\u202e"} & {*page.text}
     assert words(client.get("/results")).count(MARKUP) > 5
-    for one in client.get(f"{path}/results").json()["results"]:
+    for one in client.get(f"{path}/results").json()["items"]:
         assert client.get(f"{path}/results/{one['id']}").json()["result"] == one
         file = client.get(f"{path}/results/{one['id']}.csv")
         assert file.headers["content-disposition"].endswith(f"''{quote(one['id'])}.csv")
@@ -135,7 +137,7 @@ def test_a_plug_ins_totals_are_plain_numbers_and_it_is_not_loaded(serve, monkeyp
     loaded, walk = loaded_tasks(monkeypatch), PlanWalk(plan_config(hidden=False))
     walk.run_sum()
     client, path = serve(walk)
-    first, second, _ = client.get(f"{path}/results").json()["results"]
+    first, second, _ = client.get(f"{path}/results").json()["items"]
     counts = [sum(sent.values[k] for sent in walk.sent.values()) for k in range(3)]
     assert first["rows"] == [
         *([0, "count", k, counts[k]] for k in range(3)),

@@ -296,3 +296,18 @@ def test_a_request_that_cannot_be_used_is_told_why(clinic, body, status, said):
 def test_a_body_is_read_up_to_a_limit_even_if_it_does_not_say_its_length(clinic):
     answer = clinic.home.post("/v1/risks", content=iter([b" " * MOST_BYTES, b"{}"]))
     assert (answer.status_code, answer.json()["code"]) == (413, "too-large")
+
+
+@pytest.mark.parametrize("name", ["coefficients", "modalities"])
+def test_the_lists_of_a_model_can_be_paged(clinic, pages, name) -> None:
+    whole = clinic.public(f"/rounds/latest/{name}")
+    assert len(whole.json()["items"]) > 1
+    assert pages(clinic.stranger, f"{whole.url}?limit=1") == [[item] for item in whole.json()["items"]]
+
+
+def test_reasons_come_one_by_one(clinic) -> None:
+    risks = clinic.home.get("/v1/risks?limit=200").json()["items"]
+    assert {0, 2} <= {len(risk["reason_list"]) for risk in risks}
+    for risk in risks:
+        assert "; ".join(risk["reason_list"]) == risk["reasons"]
+        assert all(re.fullmatch(r"[^;]+ \(\+\d+\.\d\d\)|no data", one) for one in risk["reason_list"])

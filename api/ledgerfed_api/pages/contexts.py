@@ -325,7 +325,7 @@ class Page:
         proven = f" {len(faults)} breaches of the protocol were proven so far." if faults else ""
         refused = len(last["refused"])
         without = f" {refused} update{' was' if refused == 1 else 's were'} rejected." if refused else ""
-        newest = "secure sum" if self.view.is_hidden else model
+        newest = "sum" if self.view.is_hidden else model
         return f"It works: the newest {newest} came {last['ago']}.{without}{proven}", True
 
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:

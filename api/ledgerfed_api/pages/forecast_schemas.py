@@ -8,6 +8,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed_api.own_forecasts import MOST_LEVELS
+from ledgerfed_api.schemas import Paged, replaced_by
 
 _LEVEL: Final = {"type": "number", "minimum": 1, "exclusiveMaximum": 100}
 PARAMETERS: Final = [
@@ -15,7 +16,7 @@ PARAMETERS: Final = [
     for name, description, schema in (
         (
             "horizon",
-            "How many steps ahead; default: the federation's",
+            "The horizon, in time steps; default: the federation's",
             {"type": "integer", "minimum": 1, "maximum": MOST_HORIZON},
         ),
         (
@@ -29,8 +30,35 @@ PARAMETERS: Final = [
 """Only described: `own_forecasts.Asked` reads them, and refuses a value in the words of the command line."""
 
 
+class PredictionInterval(BaseModel):
+    """The range that is expected to hold the value in `level` per cent of cases."""
+
+    level: float
+    lower: float | None
+    upper: float | None
+
+
+class ForecastItem(BaseModel):
+    """The forecast of one series for one time, with its prediction intervals."""
+
+    unique_id: str = Field(description="The series")
+    ds: str | int = Field(description="The time, in UTC if the series has a zone; or the number of the row")
+    forecast: float | None = Field(description="The federated forecast")
+    lower: float | None = Field(description="Lower end of the prediction interval at the answer's `level`")
+    upper: float | None = Field(description="Its upper end")
+    intervals: list[PredictionInterval] = Field(description="One for each level, ascending")
+    local: float | None = Field(description="The forecast of the member's local models")
+    baseline: float | None = Field(description="The seasonal naive forecast")
+    cutoff: str | int = Field(description="The last time that was known, written as ds is")
+    round: int = Field(description="The round that certified the global model")
+    model: str = Field(description="Hash of that model")
+    manifest: str | None = Field(
+        description="Hash of that round's manifest; null until the node has forecast"
+    )
+
+
 class ForecastRow(BaseModel):
-    """The forecast of one series for one time, with its prediction intervals.
+    """The same under the column names of statsforecast.
 
     Each `level` that is asked for gives `ledgerfed-lo-LEVEL` and `ledgerfed-hi-LEVEL`, in place of 80 and 95.
     """
@@ -44,7 +72,7 @@ class ForecastRow(BaseModel):
     hi_80: float | None = Field(None, alias="ledgerfed-hi-80", description="Upper end of the 80 % interval")
     lo_95: float | None = Field(None, alias="ledgerfed-lo-95", description="Lower end of the 95 % interval")
     hi_95: float | None = Field(None, alias="ledgerfed-hi-95", description="Upper end of the 95 % interval")
-    alone: float | None = Field(description="The forecast of the member's own models")
+    alone: float | None = Field(description="The forecast of the member's local models")
     naive: float | None = Field(description="The seasonal naive forecast")
     cutoff: str | int = Field(description="The last time that was known, written as ds is")
     round: int = Field(description="The round that certified the global model")
@@ -52,7 +80,7 @@ class ForecastRow(BaseModel):
     manifest: str = Field("", description="Hash of that round's manifest; absent until the node has forecast")
 
 
-class Forecasts(BaseModel):
+class Forecasts(Paged):
     """A member's newest forecasts."""
 
     target: str = Field(description="What is forecast")
@@ -60,7 +88,9 @@ class Forecasts(BaseModel):
     round: int | None = Field(description="The round that certified the global model; null without rows")
     model: str | None = Field(description="Hash of that model")
     notes: list[str] = Field(description="What was not used, and which series have no forecast")
-    forecasts: list[ForecastRow]
+    level: float | None = Field(description="Of `lower` and `upper`: the highest one; null without rows")
+    items: list[ForecastItem]
+    forecasts: list[ForecastRow] = Field(**replaced_by("items"))
 
 
 class TriedModel(BaseModel):
@@ -68,7 +98,8 @@ class TriedModel(BaseModel):
 
     model: str
     weight: float = Field(description="Its share of the forecast")
-    weight_alone: float = Field(description="Its share without the federation")
+    local_weight: float = Field(description="Its share of the local forecast")
+    weight_alone: float = Field(**replaced_by("local_weight"))
     validation_error: float | None = Field(description="RMSE in rolling-origin validation")
     chosen: bool = Field(description="Whether it makes the member's update")
     parameters: dict[str, float | None]
@@ -89,12 +120,14 @@ class TriedModelSummary(BaseModel):
     tried: int = Field(description="For so many series")
     chosen: int = Field(description="For so many series")
     weight: float
-    weight_alone: float
+    local_weight: float
+    weight_alone: float = Field(**replaced_by("local_weight"))
 
 
-class ForecastModels(BaseModel):
+class ForecastModels(Paged):
     """The models behind a member's newest forecasts."""
 
-    series: list[SeriesModels]
-    summary: list[TriedModelSummary]
+    items: list[SeriesModels]
+    series: list[SeriesModels] = Field(**replaced_by("items"))
+    summary: list[TriedModelSummary] = Field(description="Over all series, on every page")
     notes: list[str] = Field([], description="What was not used, and which series have no forecast")

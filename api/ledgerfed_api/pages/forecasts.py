@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Set
 from hashlib import sha256
 from itertools import islice
@@ -12,7 +13,7 @@ import numpy as np
 
 from ledgerfed.display.numbers import readable
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed_api.own_forecasts import Asked, forecasts_json, models_json
+from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 
 if TYPE_CHECKING:
@@ -103,7 +104,7 @@ def newest_models(directory: Path) -> str:
     Raises:
         NotFoundError: the node has made no forecasts that list their models.
     """
-    return models_json(directory, Asked())
+    return json.dumps(models_document(directory, Asked()))
 
 
 def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency: Frequency) -> dict[str, Any]:
@@ -125,11 +126,11 @@ def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency:
     curves = [
         Curve("observed", "past", [*past, *[None] * len(times)]),
         Curve("local", "alone", ahead[ALONE]),
-        Curve("forecast", "together", ahead[MODEL]),
+        Curve("federated", "together", ahead[MODEL]),
     ]
     ends = {level: band(level) for level in LEVELS if band(level)[0] in ahead}
     bands = [Band(f"{level:g} %", ahead[low], ahead[high]) for level, (low, high) in ends.items()]
-    title = f"{name}: what was, and the next {len(times)} rows with their prediction intervals"
+    title = f"{name}: observed values, and forecasts with prediction intervals up to horizon {len(times)}"
     return {
         "name": name,
         "key": key,
@@ -148,7 +149,7 @@ def error_chart(errors: pd.DataFrame, zones: Set[Zone | None], frequency: Freque
     zone = next(iter(zones)) if len(zones) == 1 else None
     dates = _dates(times if zone is None else zone.walls(times), frequency)
     kinds = (
-        ("seasonal naive", "naive", NAIVE),
+        ("baseline", "naive", NAIVE),
         ("local", "alone", ALONE),
         ("federated", "together", MODEL),
     )
@@ -168,7 +169,7 @@ def newest_rows(directory: Path) -> str:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    return forecasts_json(directory, Asked())
+    return json.dumps(forecasts_document(directory, Asked()))
 
 
 def _dates(walls: Times, frequency: Frequency) -> list[str]:

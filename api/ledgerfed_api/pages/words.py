@@ -12,7 +12,7 @@ from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.present import is_idle
 
 STEPS: Final = (
-    ("Train and commit", "Members train on their own tables and publish fingerprints of their updates."),
+    ("Train and commit", "Members train on their own tables and commit the hashes of their updates."),
     ("Show and score", "Members show their updates; the committee checks and scores them."),
     ("Decide and sign", "Everybody computes the same result, and most of the committee signs it."),
 )
@@ -49,9 +49,9 @@ _KINDS: Final = {
     "not-drawn": "none",
 }
 _PAID_FOR: Final[dict[str | None, str]] = {
-    "seal": "fingerprints of updates",
-    "seal_leaves": "fingerprints of updates",
-    "force": "a fingerprint that was left out",
+    "seal": "hashes of updates",
+    "seal_leaves": "hashes of updates",
+    "force": "a hash that was left out",
     "scores": "scores",
     "certify": "the result",
     "abort": "closing the round",
@@ -59,12 +59,12 @@ _PAID_FOR: Final[dict[str | None, str]] = {
 
 
 def outcome(found: RoundRecord, *, hidden: bool = False, planned: bool = False) -> str:
-    """Return how a round ended, or that it has not; it is `hidden` in a secure sum, `planned` in a plan."""
+    """Return how a round ended, or that it has not; it is `hidden` by secure aggregation, `planned` in a plan."""
     if found.phase == Phase.CERTIFIED and planned:
         return "a new sum" if found.number else "the plan was fixed"
     if found.phase == Phase.CERTIFIED:
         is_same = hidden and found.number and found.model == found.base_model
-        return "a secure sum; the model stays" if is_same else "a new shared model"
+        return "a new sum; the model stays" if is_same else "a new shared model"
     if found.phase != Phase.ABORTED:
         return "under way"
     if is_idle(found):

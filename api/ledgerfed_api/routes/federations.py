@@ -15,6 +15,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.studies.final_bundle import FINAL
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api import present
+from ledgerfed_api.paging import WholeAsked, cut_list
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
 from ledgerfed_api.schemas import FederationAnswer, FederationList
@@ -24,14 +25,15 @@ _ZIP = "application/zip"
 
 
 @router.get("", response_model=FederationList, summary="Every federation that this server indexes")
-def list_federations(desk: DeskOf) -> Response:
+def list_federations(desk: DeskOf, asked: WholeAsked) -> Response:
     """In the order in which they were entered."""
     with desk.read() as connection:
         records = desk.served(connection)
         if not records and desk.pending():
             raise NotFoundError("no federation is known here")
-        items = [present.federation(desk.view(connection, record)) for record in records]
-    return reply_live(FederationList(items=items))
+        page = cut_list(None, desk.cursors, asked, records, lambda record: (record.id,))
+        items = [present.federation(desk.view(connection, record)) for record in page.items]
+    return reply_live(FederationList(items=items, next_cursor=page.next_cursor, next=page.next))
 
 
 @router.get("/{federation}", response_model=FederationAnswer, summary="One federation")

@@ -14,7 +14,7 @@ from fastapi.responses import HTMLResponse, JSONResponse, Response
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
 from ledgerfed_api.event_names import event_place
-from ledgerfed_api.own_forecasts import Asked, forecasts_json, models_json
+from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.forecast_schemas import PARAMETERS, ForecastModels, Forecasts
 from ledgerfed_api.pages.reference import resources
@@ -22,7 +22,9 @@ from ledgerfed_api.pages.rendering import HEADERS, KINDS, PageRoute, banner, ren
 from ledgerfed_api.pages.risks import ranked_list
 from ledgerfed_api.pages.search import Search
 from ledgerfed_api.pages.studies import keyed_studies_page, signed_events, studies_page, study_page
+from ledgerfed_api.paging import WholeAsked
 from ledgerfed_api.plug_ins import refuse_plug_in_at
+from ledgerfed_api.present_forecasts import forecasts_page, models_page
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.routes.parameters import DeskOf, StudyName, member_of
 from ledgerfed_api.view import Desk
@@ -119,7 +121,7 @@ def show_rounds(request: Request, desk: DeskOf, before: Before = None) -> Respon
 def show_round(
     request: Request, desk: DeskOf, number: Annotated[str, Path(examples=["1"], json_schema_extra=_ROUND)]
 ) -> Response:
-    """Who was heard in a round, who was refused and why, who signed, and what it cost."""
+    """Who was heard in a round, who was rejected and why, who signed, and what it cost."""
     with _page(request, desk) as page:
         return _rendered(
             request, page, "round.html", page.round(page.view.round(number), request.app.state.observe)
@@ -189,16 +191,16 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
     openapi_extra={"parameters": PARAMETERS},
     **_OWN,
 )
-def get_forecasts(request: Request, desk: DeskOf) -> Response:
+def get_forecasts(request: Request, desk: DeskOf, page: WholeAsked) -> Response:
     """A row for each series and time. Only on the member's machine, or with a reader's key.
 
-    Without parameters, these are the node's stored forecasts. With any, they are made now, as
-    `ledgerfed forecast` makes them.
+    These are the node's stored forecasts. With `horizon`, `level` or `series`, they are made for each
+    request, as `ledgerfed forecast` makes them.
     """
     require_reader(request, desk.settings.workspace, "forecasts")
     refuse_plug_in_at(desk)
     asked = Asked.of(request.query_params.multi_items())
-    return Response(forecasts_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
+    return _json(forecasts_page(forecasts_document(desk.settings.workspace, asked), desk.cursors, page))
 
 
 @router.get(
@@ -209,12 +211,12 @@ def get_forecasts(request: Request, desk: DeskOf) -> Response:
     openapi_extra={"parameters": PARAMETERS},
     **_OWN,
 )
-def get_forecast_models(request: Request, desk: DeskOf) -> Response:
+def get_forecast_models(request: Request, desk: DeskOf, page: WholeAsked) -> Response:
     """For the same parameters as /v1/forecasts. Only on the member's machine, or with a reader's key."""
     require_reader(request, desk.settings.workspace, "forecasts")
     refuse_plug_in_at(desk)
     asked = Asked.of(request.query_params.multi_items())
-    return Response(models_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
+    return _json(models_page(models_document(desk.settings.workspace, asked), desk.cursors, page))
 
 
 @router.get("/model", summary="Page: the risk model, or the network", **_PAGE)
@@ -238,7 +240,7 @@ def show_results(request: Request, desk: DeskOf) -> Response:
         return _rendered(request, page, "results.html", page.results())
 
 
-@router.get("/sums", summary="Page: secure sums", **_PAGE)
+@router.get("/sums", summary="Page: secure aggregation", **_PAGE)
 def show_sums(request: Request, desk: DeskOf, before: Before = None) -> Response:
     """What is hidden, the privacy budget, and each sum's batch, roster, holders and proven faults."""
     with _page(request, desk) as page:
@@ -289,6 +291,10 @@ def show_docs(request: Request, desk: DeskOf) -> Response:
 def get_static(request: Request, name: Annotated[str, Path(examples=["page.css"])]) -> Response:
     """What the pages are styled and kept fresh with."""
     return static_file(request, name)
+
+
+def _json(document: dict[str, Any]) -> Response:
+    return Response(json.dumps(document, separators=(",", ":")), media_type=JSON, headers=HEADERS)
 
 
 def _writes_reports(request: Request) -> Callable[[str], bytes] | None:

@@ -15,6 +15,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.measures.study_csv import csv_of
 from ledgerfed.measures.study_text import without_rows
 from ledgerfed.replay.words import namer
+from ledgerfed_api.paging import WholeAsked, cut_in_order
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.result_schemas import Result, ResultAnswer, ResultList
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
@@ -27,13 +28,22 @@ ResultId = Annotated[
 
 
 @router.get("", response_model=ResultList, summary="All analyses, and how far the plan is")
-def list_results(desk: DeskOf, federation: FederationId) -> Response:
+def list_results(desk: DeskOf, federation: FederationId, asked: WholeAsked) -> Response:
     """The newest certified tables, the members' sizes, and who is awaited."""
     with desk.look(federation) as view:
         found, study = study_of(view)
         document = study.document(namer(view.names))
+        page = cut_in_order(view, desk.cursors, asked, document.pop("results"), str(found.number))
         return reply_live(
-            ResultList(round=found.number, awaited=awaited(view, study), meta=view.meta(), **document)
+            ResultList(
+                round=found.number,
+                awaited=awaited(view, study),
+                items=[*page.items],
+                next_cursor=page.next_cursor,
+                next=page.next,
+                meta=view.meta(),
+                **document,
+            )
         )
 
 

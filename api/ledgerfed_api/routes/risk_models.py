@@ -14,7 +14,7 @@ from ledgerfed.measures.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNREPORT
 from ledgerfed.measures.odds_ratios import OddsRatio as Term
 from ledgerfed.measures.reported import LEVEL
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed_api.paging import PageAsked, cut
+from ledgerfed_api.paging import PageAsked, WholeAsked, cut, cut_in_order
 from ledgerfed_api.replies import reply, reply_live
 from ledgerfed_api.risk_figures import (
     certified_rounds,
@@ -45,7 +45,7 @@ LevelQuery = Annotated[float, Query(ge=1, lt=100, description="Of the confidence
 
 @router.get("/rounds/{round_id}/coefficients", response_model=OddsRatioList, summary="Odds ratios")
 def list_coefficients(
-    desk: DeskOf, federation: FederationId, round_id: RoundId, level: LevelQuery = LEVEL
+    desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked, level: LevelQuery = LEVEL
 ) -> Response:
     """Of the risk model that the round left, with confidence intervals, in the order of its columns."""
     with desk.look(federation) as view:
@@ -55,13 +55,17 @@ def list_coefficients(
         def build() -> OddsRatioList:
             done = defences_of(view, found)
             terms = done.terms(level)
+            items = [_ratio(t.document()) for t in terms if not isnan(t.std_error)]
+            page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
             return OddsRatioList(
                 round=found.number,
                 model=to_hex(done.model.hash()),
                 outcome=done.basis.outcome,
                 horizon=done.basis.horizon,
                 level=level,
-                items=[_ratio(t.document()) for t in terms if not isnan(t.std_error)],
+                items=[*page.items],
+                next_cursor=page.next_cursor,
+                next=page.next,
                 withheld=[_withheld(t) for t in terms if isnan(t.std_error)],
                 notes=notes_on(done),
                 members=[MemberCases(**row) for row in member_rows(done)],
@@ -69,7 +73,8 @@ def list_coefficients(
                 meta=view.meta(found),
             )
 
-        return reply(view, found, round_id, "coefficients", build) if level == LEVEL else reply_live(build())
+        is_plain = level == LEVEL and asked.is_whole
+        return reply(view, found, round_id, "coefficients", build) if is_plain else reply_live(build())
 
 
 @router.get(
@@ -97,7 +102,7 @@ def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) ->
 
 
 @router.get("/rounds/{round_id}/modalities", response_model=ModalityList, summary="Modalities and encoders")
-def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
+def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked) -> Response:
     """Each with its settings and weight hash, and which of the round's admitted members lack it, if known."""
     with desk.look(federation) as view:
         basis, found = require_risk(view), view.round(round_id)
@@ -105,9 +110,16 @@ def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId) -
         def build() -> ModalityList:
             summaries = whole_round(view, found).summaries if found.number and not view.is_hidden else {}
             items = [Modality(**use.document()) for use in modality_use(basis, summaries)]
-            return ModalityList(round=found.number, items=items, meta=view.meta(found))
+            page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
+            return ModalityList(
+                round=found.number,
+                items=[*page.items],
+                next_cursor=page.next_cursor,
+                next=page.next,
+                meta=view.meta(found),
+            )
 
-        return reply(view, found, round_id, "modalities", build)
+        return reply(view, found, round_id, "modalities", build) if asked.is_whole else reply_live(build())
 
 
 @router.get("/convergence", response_model=Convergence, summary="Newton steps by round, newest first")
@@ -139,7 +151,7 @@ def _withheld(term: Term) -> WithheldTerm:
         modality=term.modality,
         feature=term.feature,
         coefficient=term.coefficient,
-        reason=term.withheld or "no interval",
+        reasons=(term.withheld or "no interval").split(", "),
         per=None if term.withheld else term.per,
         odds_ratio=None if term.withheld else term.odds_ratio,
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine
 from typing import Annotated, Any, Final, cast
 
 from fastapi import APIRouter, Body, Depends, Query, Request
@@ -15,9 +15,9 @@ from starlette.types import Message
 from ledgerfed.errors import ConflictError
 from ledgerfed_api.access import require_reader
 from ledgerfed_api.own_risks import LEVEL, OwnRisks
-from ledgerfed_api.paging import Key, PageAsked, cut
+from ledgerfed_api.paging import PageAsked, cut_in_order
 from ledgerfed_api.plug_ins import refuse_plug_in_at
-from ledgerfed_api.problems import CursorStaleError, TooLargeError
+from ledgerfed_api.problems import TooLargeError
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.risk_schemas import MOST_BYTES, RankedRisk, RiskAnswer, RiskList, RiskRequest
 from ledgerfed_api.routes.parameters import DeskOf, RoundQuery
@@ -95,17 +95,12 @@ def list_risks(
     """Each unit of the member's files at its newest time. Only on its machine, or with a reader's key."""
     ranking = own.ranking(number, level or LEVEL)
 
-    def behind(after: Key | None, limit: int) -> Sequence[RankedRisk]:
-        if after is not None and after[0] != ranking.version:
-            raise CursorStaleError(
-                "the model or the member's files have changed; start again without a cursor"
-            )
-        rest = ranking.risks[0 if after is None else int(after[1]) :]
-        named = rest if unique_id is None else [risk for risk in rest if risk.unique_id in unique_id]
-        return [risk for risk in named if outcome_known in (None, risk.outcome_known)][:limit]
+    def wanted(risk: RankedRisk) -> bool:
+        is_named = unique_id is None or risk.unique_id in unique_id
+        return is_named and outcome_known in (None, risk.outcome_known)
 
     with desk.newest() as view:
-        page = cut(view, desk.cursors, asked, behind, lambda risk: (ranking.version, risk.rank))
+        page = cut_in_order(view, desk.cursors, asked, ranking.risks, ranking.version, wanted)
         document = RiskList(
             **ranking.source,
             items=[*page.items],

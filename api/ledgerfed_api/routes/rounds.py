@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, get_args
 
 from fastapi import APIRouter, Path, Query
 from fastapi.responses import Response
 
-from ledgerfed.audit.conduct import conduct_of, is_refusal
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
@@ -15,7 +14,7 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import present
-from ledgerfed_api.paging import PageAsked, cut, cut_list
+from ledgerfed_api.paging import PageAsked, WholeAsked, cut, cut_in_order, cut_list
 from ledgerfed_api.present_certificates import certificate
 from ledgerfed_api.replies import reply, reply_document, reply_live
 from ledgerfed_api.risk_figures import model_notes
@@ -30,6 +29,7 @@ from ledgerfed_api.schemas import (
     Update,
     UpdateAnswer,
     UpdateList,
+    Verdict,
 )
 from ledgerfed_api.view import View
 
@@ -38,15 +38,17 @@ PhaseFilter = Annotated[
     Literal["OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED"] | None, Query(description="Only this phase")
 ]
 VerdictFilter = Annotated[
-    Literal["admitted", "refused", "missing", "absent"] | None,
-    Query(description="Only what became of them; missing are the absent ones and those that never arrived"),
+    Literal[Verdict, "absent", "refused"] | None,
+    Query(
+        description="Only with this verdict; absent are the missing ones that were never committed. "
+        "refused is a deprecated spelling of rejected"
+    ),
 ]
 _REASONS = {
-    "admitted": frozenset({Reason.ADMITTED}),
-    "refused": frozenset(filter(is_refusal, Reason)),
-    "missing": frozenset(reason for reason in Reason if conduct_of(reason) == "missing"),
-    "absent": frozenset({Reason.ABSENT}),
+    verdict: frozenset(reason for reason in Reason if present.verdict_of(reason) == verdict)
+    for verdict in get_args(Verdict)
 }
+_REASONS |= {"absent": frozenset({Reason.ABSENT}), "refused": _REASONS["rejected"]}
 UpdateId = Annotated[
     str,
     Path(
@@ -151,7 +153,7 @@ def get_update(desk: DeskOf, federation: FederationId, round_id: RoundId, update
 
 
 @router.get("/{round_id}/scores", response_model=ScoreList, summary="The validators' scores")
-def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
+def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked) -> Response:
     """Commitments in committee order, with what was revealed."""
     with desk.look(federation) as view:
         found = view.round(round_id)
@@ -160,15 +162,18 @@ def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Re
             decided = view.decided(found)
             items = [] if decided is None else present.score_vectors(view.evidence(decided))
             root = None if found.score_root is None else to_hex(found.score_root)
+            page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
             return ScoreList(
                 round=found.number,
                 score_root=root,
                 receipts=view.has_sums,
-                items=items,
+                items=[*page.items],
+                next_cursor=page.next_cursor,
+                next=page.next,
                 meta=view.meta(found),
             )
 
-        return reply(view, found, round_id, "scores", build)
+        return reply(view, found, round_id, "scores", build) if asked.is_whole else reply_live(build())
 
 
 @router.get("/{round_id}/certificate", response_model=CertificateAnswer, summary="Who signed the outcome")
@@ -193,7 +198,9 @@ def get_certificate(desk: DeskOf, federation: FederationId, round_id: RoundId) -
     response_model=CertificateList,
     summary="Every certificate, void ones too",
 )
-def list_certificates(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
+def list_certificates(
+    desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked
+) -> Response:
     """Oldest first. A void one is kept with its signatures: it is what a dispute was about."""
     with desk.look(federation) as view:
         found = view.round(round_id)
@@ -203,9 +210,12 @@ def list_certificates(desk: DeskOf, federation: FederationId, round_id: RoundId)
             standing = view.state.certificate(found.number)
             if standing is not None:
                 items.append(certificate(view, found, standing))
-            return CertificateList(items=items, meta=view.meta(found))
+            page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
+            return CertificateList(
+                items=[*page.items], next_cursor=page.next_cursor, next=page.next, meta=view.meta(found)
+            )
 
-        return reply(view, found, round_id, "certificates", build)
+        return reply(view, found, round_id, "certificates", build) if asked.is_whole else reply_live(build())
 
 
 @router.get("/{round_id}/model", response_model=ModelAnswer, summary="The model that the round left")

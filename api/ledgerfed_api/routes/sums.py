@@ -15,7 +15,7 @@ from ledgerfed_api.sum_figures import sum_figures
 router = APIRouter(prefix="/v1/federations/{federation}", tags=["sums"])
 
 
-@router.get("/sums", response_model=SumList, summary="Secure sums, newest first")
+@router.get("/sums", response_model=SumList, summary="The sums of secure aggregation, newest first")
 def list_sums(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Response:
     """Each with batch, roster, holders and proven faults; the batches given up, and the privacy budget."""
     with desk.look(federation) as view:

@@ -1,4 +1,4 @@
-// Computes in the browser, from the fingerprint of a member's update, the one of all updates that the ledger took down.
+// Computes in the browser, from the hash of a member's update, the Merkle root that the ledger recorded.
 import { keccak256 } from "./sha3.js";
 
 const place = document.getElementById("check"), form = place.querySelector("form"), answer = place.querySelector("output");
@@ -28,8 +28,8 @@ form.addEventListener("submit", async event => {
     const found = await rootFrom(form.node.value), same = found === place.dataset.root;
     answer.className = same ? "good" : "bad";
     answer.textContent = same
-      ? `Yes. Your browser has computed the same fingerprint from ${name}'s update. So ${name} had fixed this update before any update was shown, and nobody has exchanged it since.`
-      : `No. From ${name}'s update your browser computed ${found}. This server shows something else than the ledger took down: ask the page of another member.`;
+      ? `Yes. Your browser has computed the same root from ${name}'s update. So ${name} had fixed this update before any update was shown, and nobody has exchanged it since.`
+      : `No. From ${name}'s update your browser computed ${found}. This server shows something else than the ledger recorded: ask the page of another member.`;
   } catch (error) { answer.textContent = `This cannot be computed now: ${error.message}`; }
 });
 form.hidden = false;
