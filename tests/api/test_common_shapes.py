@@ -24,7 +24,9 @@ def test_every_list_has_the_common_paging(document: dict) -> None:
     for path, operations in document["paths"].items():
         get = operations.get("get", {"responses": {"200": {}}, "operationId": ""})
         name, content = get["operationId"], get["responses"]["200"].get("content", {})
-        answer = content.get("application/json", {}).get("schema", {})
+        if "application/json" not in content:  # a page, a file or a stream
+            continue
+        answer = content["application/json"]["schema"]
         if "$ref" in answer:
             answer = document["components"]["schemas"][answer["$ref"].rpartition("/")[2]]
         assert answer.get("type") != "array", path

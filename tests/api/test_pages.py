@@ -206,8 +206,7 @@ def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_
             assert (path in text) == (
                 operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"], ["results"], ["studies"])
             )
-    assert "verdict : Only what became of them" in text
-    assert "(admitted, refused, missing, absent)" in text
+    assert re.search(r"verdict : \w[^(]+\(admitted, rejected, missing, not-drawn, absent, refused\)", text)
 
 
 def test_little_is_sent_for_the_pages_and_nothing_twice(served):

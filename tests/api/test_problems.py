@@ -118,5 +118,5 @@ def test_settings_come_from_the_environment(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("LEDGERFED_WORKSPACE", str(tmp_path))
     monkeypatch.setenv("LEDGERFED_DATABASE_URL", f"sqlite:///{tmp_path}/other.sqlite")
     with TestClient(create_app(Settings())) as client:
-        assert client.get("/v1/federations").json() == {"items": []}
+        assert client.get("/v1/federations").json()["items"] == []
     assert (tmp_path / "other.sqlite").exists()

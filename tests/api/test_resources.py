@@ -61,8 +61,8 @@ def test_a_round_tells_its_verdicts_with_reasons(served) -> None:
     found = served.get("/rounds/2").json()["round"]
     assert found["admitted"] == [0, 3]
     assert found["rejected"] == [
-        {"node": 1, "reason": "V6:copy", "standing": "refused"},
-        {"node": 2, "reason": "absent", "standing": "missing"},
+        {"node": 1, "reason": "V6:copy", "verdict": "rejected", "standing": "refused"},
+        {"node": 2, "reason": "absent", "verdict": "missing", "standing": "missing"},
     ]
     assert (found["leaves"], found["forced"], found["aborted_in"]) == (2, 1, None)
     assert served.get("/rounds/3").json()["round"]["aborted_in"] == "OPEN"
@@ -327,7 +327,7 @@ def test_payloads_are_not_served(served) -> None:
 def test_a_server_may_be_told_to_serve_one_federation_only(serve) -> None:
     contract = serve().path.rsplit("/", 1)[1]
     other = serve(federation="31337:0x" + "77" * 20)
-    assert other.client.get("/v1/federations").json() == {"items": []}
+    assert other.client.get("/v1/federations").json()["items"] == []
     assert other.get("").status_code == 404
     assert serve(federation=f"31337:{contract}").get("").status_code == 200
 

@@ -59,7 +59,7 @@ _PAID_FOR: Final[dict[str | None, str]] = {
 
 
 def outcome(found: RoundRecord, *, hidden: bool = False, planned: bool = False) -> str:
-    """Return how a round ended, or that it has not; it is `hidden` by secure aggregation, `planned` in a plan."""
+    """Return how a round ended, or that it has not; its updates may be `hidden`, or `planned`."""
     if found.phase == Phase.CERTIFIED and planned:
         return "a new sum" if found.number else "the plan was fixed"
     if found.phase == Phase.CERTIFIED:
