@@ -165,8 +165,10 @@ class PlanKeywords(TypedDict, total=False):
     """The fields of a `NetworkPlan` that a founder chooses."""
 
     rule: Annotated[str | None, Option("Network: the aggregation rule, such as median.")]
-    top_k: Annotated[float | None, Option("Network: the share of differences to send, such as 0.05.")]
-    bits: Annotated[int | None, Option("Network: 8 or 16 bits for each difference.")]
+    top_k: Annotated[
+        float | None, Option("Network: top-k sparsification, the share of an update to send, such as 0.05.")
+    ]
+    bits: Annotated[int | None, Option("Network: quantise updates to 8 or 16 bits.")]
     gossip_steps: Annotated[int | None, Option("Network: how often neighbours average before each round.")]
     rounds: Annotated[int | None, Option("Network: finish after so many certified rounds; 0: never.")]
     patience: Annotated[
@@ -237,13 +239,16 @@ class ModelKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywor
     """What a task makes its settings from, in `init` and in `study propose`."""
 
     modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
-    horizon: Annotated[str | None, Option("Risk: the table logs events; predict one within, say, '30 days'.")]
+    horizon: Annotated[
+        str | None,
+        Option("Risk: for an event log, the time within which an event counts, such as '30 days'."),
+    ]
     publish_units: Annotated[
         bool, Option("Risk: publish the centres and scales of your features.", default=False)
     ]
     family: Annotated[str | None, _FAMILY]
     epsilon: Annotated[
-        float | None, Option("Risk: secure aggregation with this differential privacy for each patient.")
+        float | None, Option("Risk: a patient's differential privacy budget; implies secure aggregation.")
     ]
 
 
@@ -273,7 +278,8 @@ class InitKeywords(ModelKeywords, total=False):
     privacy: Annotated[
         str | None,
         Option(
-            "open (default): members read each other's updates; secure-sum (statistics' default): only sums."
+            "open (default): members read each other's updates; secure-sum (statistics' default): "
+            "secure aggregation opens only their sum."
         ),
     ]
 
@@ -287,7 +293,10 @@ class ProposeKeywords(ModelKeywords, total=False):
     ]
     privacy: Annotated[
         str | None,
-        Option("secure-sum (default where the task has it): members learn only sums; open: each update."),
+        Option(
+            "secure-sum (default where the task has it): secure aggregation opens only the sum of the "
+            "updates; open: members read each other's."
+        ),
     ]
     predecessor: Annotated[
         str | None,

@@ -63,7 +63,7 @@ def deploy(
 ) -> None:
     """Found a federation: deploy its contract, and write the file that its members need.
 
-    Example: ledgerfed deploy --rpc http://127.0.0.1:8545 --member 0x…=http://127.0.0.1:9100 … --fund
+    Example: ledgerfed deploy --rpc http://127.0.0.1:8545 --member 0x…=http://127.0.0.1:9100 --fund
     """
     from ledgerfed.membership.federation_file import require_members, write_federation_file
 

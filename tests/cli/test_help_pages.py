@@ -36,15 +36,14 @@ CONFUSED = (
     ("audit export", "audit report"),
 )
 NOT_THE_FIELDS = re.compile(
-    r"\b(bands?|(rows|steps) ahead|rivals?|(?<!--)hostile|attackers?)\b", re.IGNORECASE
+    r"\b(bands?|(rows|steps) ahead|rivals?|secure sums?|(?<!--)hostile|attackers?)\b", re.IGNORECASE
 )
 
 
 def _walk(command: Any, name: str) -> Iterator[tuple[str, Any]]:
     yield name, command
     for word, inner in getattr(command, "commands", {}).items():
-        if not inner.hidden:
-            yield from _walk(inner, f"{name} {word}")
+        yield from _walk(inner, f"{name} {word}")
 
 
 COMMANDS = dict(_walk(PROGRAM, "ledgerfed"))
