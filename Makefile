@@ -13,6 +13,7 @@ CLIENTS := tests/clients/node_modules/.package-lock.json
 PROGRAMS := $(VENV)/programs/installed
 BROWSER := $(VENV)/browser/installed
 API_CLIENTS := $(VENV)/api-clients/installed
+DOCS := $(VENV)/docs/installed
 READERS := $(VENV)/readers
 TORCH := $(VENV)/torch
 FLOWER := $(VENV)/flower
@@ -36,7 +37,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies test-locks lowest-imports
-.PHONY: bench-flower bench-reputation bench-tunnel system-programs
+.PHONY: docs bench-flower bench-reputation bench-tunnel system-programs
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -45,12 +46,12 @@ demo: $(VENV)/installed
 check: lint
 	$(PYTEST) -n 2 -m "not slow and not integration"
 
-test: lint analyse test-installed
+test: lint analyse docs test-installed
 
 test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)
 
-test-all: system-programs lint analyse $(CLIENTS) $(BROWSER) $(API_CLIENTS)
+test-all: system-programs lint analyse docs $(CLIENTS) $(BROWSER) $(API_CLIENTS)
 	$(PYTEST) -m "not torch" --hypothesis-profile "more examples" --ignore $(KILLS)
 	$(BIN)/pytest -s -m slow $(KILLS)
 
@@ -152,8 +153,14 @@ bench-cross-validation: $(VENV)/installed-test
 gas: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python tests/contracts/gas.py $(ARGS)
 
-analyse: $(VENV)/analyser/installed
+analyse: $(VENV)/installed-test $(VENV)/analyser/installed
 	@$(BIN)/python tests/contracts/analyse.py $(abspath $(VENV)/analyser/bin/vyper-guard)
+
+# The manual as a site. Any warning fails: a broken link or anchor, a page that no index lists.
+# The variable silences the theme's notice of its end of life in May 2027, which is about no page.
+docs: $(DOCS)
+	NO_MKDOCS_2_WARNING=1 $(dir $(DOCS))bin/mkdocs build
+	@echo "To read and search it: $(PYTHON) -m http.server --bind 127.0.0.1 --directory build/docs"
 
 lint: $(VENV)/installed-test
 	$(BIN)/ruff check
@@ -178,7 +185,7 @@ $(VENV)/installed-test: $(LOCKS)/test.txt $(VENV)/installed
 	$(LOCKED) $<
 	@touch $@
 
-$(VENV)/analyser/installed $(API_CLIENTS): $(VENV)/%/installed: $(LOCKS)/%.txt | $(VENV)/installed-test
+$(VENV)/analyser/installed $(API_CLIENTS) $(DOCS): $(VENV)/%/installed: $(LOCKS)/%.txt | $(VENV)/ready
 	$(PYTHON) -m venv $(@D)
 	$(subst $(BIN),$(@D)/bin,$(LOCKED)) $<
 	@touch $@
@@ -251,6 +258,7 @@ test-locks: $(UV)
 	$(COMPILE) requirements/build.in --output-file $(LOCKS)/build.txt
 	$(COMPILE) requirements/analyser.in --output-file $(LOCKS)/analyser.txt
 	$(COMPILE) requirements/api-clients.in --output-file $(LOCKS)/api-clients.txt
+	$(COMPILE) requirements/docs.in --output-file $(LOCKS)/docs.txt
 	$(COMPILE) pyproject.toml --resolution $(or $(RESOLUTION),highest) \
 		$(if $(RESOLUTION),--constraints requirements/lowest.in) --output-file $(LOCKS)/demo.txt
 	$(COMPILE) pyproject.toml --extra test --extra compare --extra dicom --extra noise --extra parquet \
