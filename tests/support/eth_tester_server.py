@@ -282,5 +282,8 @@ def _json(value: Any) -> Any:
     if isinstance(value, bytes):
         return "0x" + value.hex()
     if isinstance(value, dict) or hasattr(value, "items"):
-        return {name: _json(entry) for name, entry in value.items()}
+        found = {name: _json(entry) for name, entry in value.items()}
+        if {"nonce", "data"} <= found.keys():  # a transaction; the wire calls its data `input`
+            found["input"] = found.pop("data")
+        return found
     return [_json(entry) for entry in value]
