@@ -10,10 +10,9 @@ from small_case import case_of, panel, trained
 
 from ledgerfed.evaluation.attacks.hostile import dry_rounds
 from ledgerfed.evaluation.demo import FAMILIES, SCENARIOS, DemoScenario, demo_config
-from ledgerfed.exchange import model_to_precision, model_to_theta
-from ledgerfed.exchange.random_effects import claimed
+from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
 from ledgerfed.forecasting.training.local import fit_local, prepare
-from ledgerfed.forecasting.training.update import inform, make_update, notices_drift
+from ledgerfed.forecasting.training.update import make_update, notices_drift
 from ledgerfed.models import load_family
 from ledgerfed.protocol.score import ONE
 from studies.personal.fusing import combine, fuse_exactly
@@ -33,13 +32,12 @@ def test_honest_updates_make_the_model_that_the_protocol_decides_on(scenario: De
         forgets = [declared or notices_drift(prepared, base) for prepared in series]
         nodes = list(zip(series, locals_, forgets, strict=True))
         admitted = [n for n, verdict in zip(nodes, outcome.verdicts, strict=True) if verdict.admitted]
-        theta, weights = combine([make_update(b, local, base, forgets=f) for b, local, f in admitted])
+        updates = [make_update(b, local, base, forgets=f) for b, local, f in admitted]
+        theta, weights = combine(updates)
         decided = [verdict.weight for verdict in outcome.verdicts if verdict.admitted]
         np.testing.assert_allclose(weights, decided, rtol=0, atol=2)  # the share by regret is rounded down
         np.testing.assert_allclose(theta, model_to_theta(outcome.model), rtol=0, atol=1e-5)
-        fused = fuse_exactly(
-            [claimed(inform(b, local, base, forgets=f), model_to_theta(base)) for b, local, f in admitted]
-        )
+        fused = fuse_exactly([dequantise(update) for update in updates])
         np.testing.assert_allclose(fused.theta, theta, rtol=0, atol=1e-9)
         expected = model_to_precision(outcome.model) / outcome.model.contributors
         np.testing.assert_allclose(fused.precision_mean, expected, rtol=0, atol=1e-4 * expected.max())
