@@ -114,7 +114,7 @@ def together(
 ) -> tuple[list[float], Array]:
     """Return the first three members' accuracies, and each member's number of rounds without weight."""
     with warnings.catch_warnings():
-        warnings.filterwarnings("ignore", ".* was refused in")  # counted below
+        warnings.filterwarnings("ignore", ".* was rejected in")  # counted below
         fed = lf.simulate_network(clients, rounds, rule=rule, public=case.public)
     weighted = [[verdict.weight > 0 for verdict in manifest.verdicts] for manifest in fed.manifests()]
     unweighted = rounds - np.sum(weighted, axis=0)

@@ -59,7 +59,7 @@ def measured(way: str, case: str, seed: int, of_generated: bool) -> tuple[float,
     ]
     found: list[float] = []
     with warnings.catch_warnings():
-        warnings.filterwarnings("ignore", ".* was refused in round")
+        warnings.filterwarnings("ignore", ".* was rejected in round")
         lf.simulate_network(
             clients, rounds, on_round=lambda _, now: found.append(accuracy(now, test)), **options
         )

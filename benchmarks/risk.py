@@ -104,7 +104,7 @@ def attacked(folder: Path, seed: int, kinds: dict[str, Any]) -> Figures:
     scenario = data.icu(folder, seed)
     clean = by_member(trained(scenario), scenario)["log_loss", "federated"].drop(BYZANTINE).mean()
     for name, attack in kinds.items():
-        fed = trained(scenario, attacks=dict.fromkeys(BYZANTINE, attack))
+        fed = trained(scenario, byzantine=dict.fromkeys(BYZANTINE, attack))
         loss, verdicts = (
             by_member(fed, scenario)["log_loss", "federated"].drop(BYZANTINE).mean(),
             fed.verdicts(),
@@ -156,7 +156,7 @@ def last_values(scenario: data.Scenario) -> pd.DataFrame:
 def disclosed(folder: Path, seed: int) -> Figures:
     """Yield what a partner that has a patient's record reads from a member's first update."""
     scenario, seen = data.icu(folder, seed), list[RiskTask]()
-    trained(scenario, attacks={name: lambda task: seen.append(task) or task for name in ("m01", "m02")})
+    trained(scenario, byzantine={name: lambda task: seen.append(task) or task for name in ("m01", "m02")})
     ours, theirs = (task.cohort for task in seen)
     config = risk_configuration("test", seen[0].basis, 20)
     step = Step.of(seen[0].update(RoundStart(config, 1, 0, config.genesis_model())))

@@ -1,4 +1,4 @@
-"""Byzantine members of a risk federation, for `simulate_risk(attacks=...)`.
+"""Byzantine members of a risk federation, for `simulate_risk(byzantine=...)`.
 
 The ring knows the scoring code and every published update. It tries its candidates against both before it
 commits, and sends the one that does most harm. Commitments hide only the present round from it.

@@ -131,7 +131,7 @@ def lying(folder: Path, seed: int) -> Figures:
 
     clean = loss(trained(scenario))
     for name, attack in {"flipped": "flip", "shuffled": shuffled_labels}.items():
-        fed = trained(scenario, attacks={LARGEST: attack})
+        fed = trained(scenario, byzantine={LARGEST: attack})
         yield f"{name}: log loss over clean", loss(fed) / clean
         yield f"{name}: its weight", largest_weight(fed)
 

@@ -52,7 +52,7 @@ def rounds() -> Iterator[ScoreInputs]:
         with patch("ledgerfed.risk.trust.step_scores", wraps=step_scores) as asked, warnings.catch_warnings():
             warnings.simplefilter("ignore")
             lf.simulate_risk(
-                outcomes, {"table": table}, "site", ridge=ridge, attacks={"0": "flip"} if flips else {}
+                outcomes, {"table": table}, "site", ridge=ridge, byzantine={"0": "flip"} if flips else {}
             )
         yield from (call.args[0] for call in asked.call_args_list)
 

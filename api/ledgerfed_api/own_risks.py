@@ -120,7 +120,7 @@ class _Snapshot:
         try:
             own = self._member.cohort()
         except LedgerFedError as error:
-            notes.append(f"the risks are only the shared model's, without the member's own outcomes: {error}")
+            notes.append(f"the risks are only the global model's, without the member's own outcomes: {error}")
         return Predictor.of(self._member.basis, last.model, last.fit, own, last.weight), notes
 
     @cached_property

@@ -134,12 +134,10 @@ def _no_model(view: View, found: RoundRecord) -> NotFoundError:
     decided, config = view.decided(found), view.config
     if decided is not None and config is not None and config.has_descent and decided.fit is None:
         progress = FitProgress.of(config, decided)
-        what = "the totals for the shared units" if progress is None else progress.words
+        what = "the totals for standardisation" if progress is None else progress.words
         return NotFoundError(f"round {found.number} was {what}; the model comes with the fit's last step")
     if decided is not None and is_totals(decided):
-        return NotFoundError(
-            f"round {found.number} gave the columns their shared units; the next sum fits a model"
-        )
+        return NotFoundError(f"round {found.number} standardised the columns; the next sum fits a model")
     return NotFoundError(
         f"round {found.number} has fitted no model, or its documents are not here yet; see rounds/latest"
     )

@@ -390,7 +390,7 @@ class Sum(Schema):
     signers: list[int] = Field(description="The holders that signed the roster")
     cases: int | None = Field(description="As declared; null under differential privacy, or with a plan")
     numbers: int = Field(description="How many numbers an update has")
-    of_units: bool = Field(description="It gave the columns their shared units, and fitted no model")
+    of_units: bool = Field(description="It standardised the columns, and fitted no model")
     faults: list[ProvenFault]
     descent: FitProgress | None = Field(None, description="Null unless it belongs to a fit by descent")
     agreement: list[float] = Field(

@@ -31,7 +31,7 @@ groups:
       - alert: TooFewUpdates
         expr: ledgerfed_too_few_updates == 1
         annotations:
-          summary: Too few members send an update for a round to be certified. `ledgerfed status` names those that sit out.
+          summary: Too few members send an update for a round to be certified. `ledgerfed status` names those that skip rounds.
       - alert: RoundsGivenUp
         expr: ledgerfed_rounds_failed >= 2
         annotations:
@@ -55,7 +55,7 @@ groups:
       - alert: NoNewModel  # choose the days to suit how often you have new rows
         expr: time() - ledgerfed_last_model_timestamp_seconds > 3 * 86400
         annotations:
-          summary: No shared model for three days. Members without new rows send nothing; ask them.
+          summary: No global model for three days. Members without new rows send nothing; ask them.
       - alert: IndexBehind
         expr: ledgerfed_blocks_behind > 100
         for: 15m

@@ -47,10 +47,10 @@ def model_provenance(
     report.require_passed()
     last = next(reversed(_with_models(report)), None)
     if last is None or report.config is None or report.federation is None or report.digest is None:
-        raise NotFoundError("no round has left a shared model yet")
+        raise NotFoundError("no round has left a global model yet")
     name = namer(names)
     subject = {
-        "name": f"{report.config.name}, shared model of round {last.number}",
+        "name": f"{report.config.name}, global model of round {last.number}",
         "digest": {
             "sha256": hashlib.sha256(blobs[last.model_hash]).hexdigest(),
             "keccak256": last.model_hash.hex(),
@@ -104,7 +104,7 @@ def lineage(report: AuditReport, names: Sequence[str] = ()) -> bytes:
     document: dict[str, dict[str, Any]] = {
         "prefix": {"ledgerfed": "urn:ledgerfed:"},
         "entity": {
-            _model(entry): {"prov:label": f"shared model of round {entry.number}"} for entry in certified
+            _model(entry): {"prov:label": f"global model of round {entry.number}"} for entry in certified
         },
         "activity": {},
         "agent": {

@@ -46,13 +46,13 @@ def survival_plot(shown: Shown) -> Markup:
     assert isinstance(shown.analysis, Curves)
     groups, by = by_group(shown), shown.analysis.by
     known = {group: [row for row in rows if row["survival"] is not None] for group, rows in groups.items()}
-    lowest = min((_end(row, "low") for rows in known.values() for row in rows), default=0.0)
+    lowest = min((_end(row, "lower") for rows in known.values() for row in rows), default=0.0)
     last = max(row["time"] for rows in groups.values() for row in rows)
     x = linear_axis(fitted(shown.analysis.time, _TITLE), 0, last)
     y = linear_axis("survival", 0.0 if lowest < 0.5 else min(lowest, 0.95), 1, ".0%")
     plot = Plot(shown.title, x, y, _WIDTH)
     for rows, colour in zip(known.values(), cycle(_COLOURS)):
-        plot.band(_points(rows, "low"), _points(rows, "high"), colour)
+        plot.band(_points(rows, "lower"), _points(rows, "upper"), colour)
     for (group, rows), colour, dashes in zip(known.items(), cycle(_COLOURS), cycle(_DASHES)):
         plot.curve(_points(rows, "survival"), group if by is None else f"{by} = {group}", colour, dashes)
     return plot.svg()
@@ -63,7 +63,7 @@ def forest_plot(shown: Shown) -> Markup:
     fit = shown.analysis
     assert isinstance(fit, Regression)
     rows, ratio = shown.records()[fit.has_intercept :], RATIOS.get(fit.family)
-    names = ("ratio", "ratio_low", "ratio_high") if ratio else ("coef", "low", "high")
+    names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
     none = 1.0 if ratio else 0.0
     ends = [none, *(row[name] for row in rows for name in names if row[name] is not None)]
     x = _ratio_axis(ratio, ends) if ratio else linear_axis("coefficient", min(ends), max(ends))

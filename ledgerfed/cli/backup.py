@@ -18,7 +18,7 @@ from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, rem
 from ledgerfed.runtime.storage.inputs import node_inputs
 
 AFTER_RESTORE: Final = (
-    "no value may enter two secure sums, and a backup does not know what was sent after it. So a restored "
+    "no value may enter two hidden sums, and a backup does not know what was sent after it. So a restored "
     "node sends none of the values that it has at its first start, only later ones: bring its files up to "
     "date before. It still holds shares and gets the model"
 )

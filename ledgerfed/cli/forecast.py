@@ -155,14 +155,16 @@ def _in_words(found: pd.DataFrame, joining: Joining | None) -> Iterator[str]:
         yield "no forecast has met its truth yet: the table has no rows after those that were forecast from"
         return
     names = found[SERIES].unique()
-    who = names[0] if len(names) == 1 else f"{len(names)} series together (--series NAME shows one)"
-    yield f"{who}: root mean squared errors by rows ahead, over the newest {NEWEST} forecasts"
+    who = names[0] if len(names) == 1 else f"all {len(names)} series (--series NAME shows one)"
+    yield f"{who}: RMSE and coverage of prediction intervals, over the newest {NEWEST} forecasts"
     total = over_all_series(found)
     columns: dict[str, list[Any]] = {
-        "rows ahead": total["ahead"].astype(str).tolist(),
+        "horizon": total["ahead"].astype(str).tolist(),
         "forecasts": total["forecasts"].astype(str).tolist(),
-        **{name: total[name].tolist() for name in (MODEL, ALONE, NAIVE)},
-        **{f"in band {k:g}": [f"{v:.0%}" for v in total[f"inside-{k:g}"]] for k in LEVELS},
+        "federated": total[MODEL].tolist(),
+        "local": total[ALONE].tolist(),
+        "naive": total[NAIVE].tolist(),
+        **{f"within {k:g} %": [f"{v:.0%}" for v in total[f"inside-{k:g}"]] for k in LEVELS},
     }
     yield from aligned(columns)
     errors, met = errors_together(found), int(total["forecasts"].max())

@@ -15,7 +15,7 @@ MOST_SHOWN: Final = 10
 _MOST_PARAMETERS: Final = 5
 _UPDATES: Final[Mapping[float | None, str]] = {1: "exact statistics", 0: "distillation", None: "-"}
 _LEGEND: Final = (
-    "* {}. weight: share of the forecast; alone: without the federation;",
+    "* {}. weight: share of the forecast; local: of the local forecast;",
     "error: RMSE in rolling-origin validation, in the target's unit; --json has all parameters",
 )
 
@@ -57,7 +57,7 @@ def _series_lines(rows: Sequence[Row]) -> Iterator[str]:
     columns = {
         "  model": [f"{'*' if row['chosen'] else ' '} {row['model']}" for row in rows],
         "weight": [f"{row['weight']:.0%}" for row in rows],
-        "alone": [f"{row['weight_alone']:.0%}" for row in rows],
+        "local": [f"{row['weight_alone']:.0%}" for row in rows],
         "error": [in_words(row["validation_error"]) for row in rows],
     }
     return _with_text(
@@ -74,7 +74,7 @@ def _summary_lines(by_series: Tried) -> Iterator[str]:
             "tried for": [f"{total['tried']:,}" for total in totals],
             "chosen for": [f"{total['chosen']:,}" for total in totals],
             "mean weight": [f"{total['weight']:.0%}" for total in totals],
-            "alone": [f"{total['weight_alone']:.0%}" for total in totals],
+            "local": [f"{total['weight_alone']:.0%}" for total in totals],
         }
     )
     if short := [name for name, rows in by_series.items() if not rows]:

@@ -50,7 +50,7 @@ def _rounds(rows: Sequence[dict[str, Any]]) -> Iterator[str]:
     shown = rows[-MOST_SHOWN:]
     columns = {name: [row[name] for row in shown] for name in ("round", "model", "admitted")}
     columns["model"] = [digest[:18] for digest in columns["model"]]
-    for line, refused in zip(aligned(columns), ("refused", *(row["refused"] for row in shown)), strict=True):
+    for line, refused in zip(aligned(columns), ("rejected", *(row["refused"] for row in shown)), strict=True):
         yield f"{line}  {refused}".rstrip()
     if len(rows) > len(shown):
         yield f"the last {len(shown)} of {len(rows):,} rounds; --json has all"

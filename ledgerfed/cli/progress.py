@@ -32,6 +32,8 @@ PLAIN: Final = frozenset(
     }
 )
 """The steps that a member hears of; programs hear of all."""
+LABELS: Final = {"sit out": "skipped", "no news": "no new data"}
+"""What people read for a step whose released name is not the field's."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +119,7 @@ def step_reporter(
         if progress.step == "abort":
             say(f"{study}round {progress.round:>4}  {'again':<12} {given_up(heard(), names())}")
             return
-        step = "" if progress.step == "round" else f"{progress.step:<12} "
+        step = "" if progress.step == "round" else f"{LABELS.get(progress.step, progress.step):<12} "
         gas = f"  {progress.gas:,} gas" if progress.gas else ""
         say(f"{study}round {progress.round:>4}  {step}{progress.detail}{gas}", colours.get(progress.step))
 

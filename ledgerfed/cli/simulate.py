@@ -150,7 +150,7 @@ def simulate(
         of_tables = {
             **{"horizon": horizon, "level": level, "target": target, "time": time, "series": series},
             **{
-                "hostile": hostile,
+                "byzantine": hostile,
                 "plot": picture,
                 "keep_unusual": keep_unusual or None,
                 "modality": modality,
@@ -201,7 +201,7 @@ def simulate(
         from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
         from ledgerfed.cli.simulate_risk import simulate_risk
 
-        _require_absent("forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
+        _require_absent("forecast", byzantine=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
         _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, family=family, **timing)
         risks = AskedOfRisk(
             files=files or (),
@@ -228,7 +228,7 @@ def simulate(
     _require_absent(RISK, ridge=ridge is not None)
     _require_absent(RISK, predictors=predictors, categories=categories, min_events=min_events)
     settings = {
-        "hostile": dict(map(_attack, hostile or ())),
+        "byzantine": dict(map(_attack, hostile or ())),
         "rounds": rounds,
         "privacy": mode,
         "keep_unusual": keep_unusual,
@@ -414,15 +414,13 @@ def compare(
     notes = [*read.notes, *federation.notes]
     columns = _columns(rows)
     if not together:
-        del columns["together"]
+        del columns["federated"]
     lines = [
         *notes,
         "",
-        f"how far off forecasts up to {span(horizon, federation.frequency)} ahead were (root mean square, in "
-        "the target's",
-        "unit), by models that had not seen the rows.",
-        "own: the best model that the series has alone; alone: ledgerfed without the others; pooled: one",
-        "LightGBM on all rows:",
+        f"held-out RMSE up to a horizon of {span(horizon, federation.frequency)}, in the target's unit;",
+        "best local: the best baseline on the series itself, named under `own`; local: ledgerfed without the",
+        "others; centralized: one LightGBM on all rows:",
         *shortened(columns, own.decimal, _ALL_ERRORS),
         "",
         *said,
@@ -457,7 +455,11 @@ def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[di
 
 def _columns(rows: Sequence[Mapping[str, Any]]) -> dict[str, list[Any]]:
     """Return a table of errors, with the gain and its interval in per cent if there is one."""
-    columns = {name: [row[name] for row in rows] for name in rows[0]}
+    from ledgerfed.tasks.forecast.simulation.comparison import MODEL_NAMES
+
+    key, *others = rows[0]
+    headings = {key: key} | {name: MODEL_NAMES.get(name, name) for name in others}
+    columns = {heading: [row[name] for row in rows] for name, heading in headings.items()}
     if "gain" in columns:  # there is none without a federation
         columns["gain"] = [f"{gain:z.0f} %" for gain in columns["gain"]]
         ends = zip(columns.pop("gain-lo-95"), columns.pop("gain-hi-95"), strict=True)
@@ -470,7 +472,7 @@ def _columns(rows: Sequence[Mapping[str, Any]]) -> dict[str, list[Any]]:
 def _attack(text: str) -> tuple[str, str]:
     member, equals, attack = text.partition("=")
     if not equals:
-        raise InvalidValueError(f"--hostile wants MEMBER=ATTACK, such as west='sign flip', got {text!r}")
+        raise InvalidValueError(f"--byzantine wants MEMBER=ATTACK, such as west='sign flip', got {text!r}")
     return member, attack
 
 
@@ -483,9 +485,8 @@ def _comparison(federation: Simulation, decimal: str) -> list[str]:
         return ["too few rows to say how far off forecasts are", *worth[1:]]
     tested = span(federation.tested_rows, federation.frequency)
     return [
-        f"how far off forecasts of the newest {tested} were (root mean square, in the "
-        f"target's unit), by models that had not seen them;",
-        f"naive repeats {last_season(federation.frequency)}, alone are the member's own models:",
+        f"RMSE on the newest {tested}, which were held out, in the target's unit;",
+        f"naive repeats {last_season(federation.frequency)}, local uses only the member's own rows:",
         *shortened(_columns(rows), decimal, _ALL_ERRORS),
         *(["", *worth] if worth else []),
     ]

@@ -45,7 +45,9 @@ class Asked:
             )
         is_hidden = self.privacy not in (None, OPEN) or self.epsilon is not None
         if self.min_events is not None and is_hidden:
-            raise ConfigurationError("--min-events concerns open updates; with secure sums, leave it out")
+            raise ConfigurationError(
+                "--min-events concerns open updates; with secure aggregation, leave it out"
+            )
         if len(self.levels) > 1:
             raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
 

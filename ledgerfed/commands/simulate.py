@@ -117,8 +117,8 @@ def simulate(
         cache: a folder that keeps the features of recordings and images.
         ignore: columns to leave out. Other columns of numbers that are not known ahead are observed
             covariates, and are used at the lags that improve the forecasts.
-        rounds: how many rounds the members train; by default 2. With secure sums, the most batches that a
-            member's history is cut into, each for one sum; by default 4.
+        rounds: how many rounds the members train; by default 2. With secure aggregation, the most batches
+            that a member's history is cut into, each for one sum; by default 4.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
         on_progress: is told each step, also of later forecasts; by default a terminal shows them.
         keep_unusual: use values many times as large as usual; by default they are left out and reported.
@@ -265,7 +265,9 @@ def _rounds(rounds: int | None, privacy: str) -> int:
     if rounds is None:
         return ROUNDS if privacy == OPEN else BATCHES
     if privacy != OPEN and (not isinstance(rounds, Integral) or not 0 <= rounds <= MOST_BATCHES):
-        raise InvalidValueError(f"with secure sums, rounds is from 0 to {MOST_BATCHES}, got {rounds!r}")
+        raise InvalidValueError(
+            f"with secure aggregation, rounds is from 0 to {MOST_BATCHES}, got {rounds!r}"
+        )
     return rounds if privacy == OPEN else int(rounds)
 
 

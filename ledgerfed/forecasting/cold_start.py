@@ -27,7 +27,7 @@ from ledgerfed.series.frequency import Frequency, Rule
 
 FEWEST_VALUES: Final = 10
 FEWEST_MONTHS: Final = 6
-BY_SHARED: Final = "it has too few rows to adapt the shared model, which takes part as it is"
+BY_SHARED: Final = "it has too few rows to adapt the global model, which takes part as it is"
 
 
 def fewest_values(frequency: Frequency | int) -> int:

@@ -18,7 +18,7 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.measures.study_words import Z_95, Row, Table, figure, group_names, rows_left_out
 from ledgerfed.protocol.analysis_plan import AnalysisPlan, Curves
 
-HEADER: Final = ("group", "time", "at_risk", "events", "censored", "survival", "low", "high")
+HEADER: Final = ("group", "time", "at_risk", "events", "censored", "survival", "lower", "upper")
 
 
 @dataclass(frozen=True, slots=True)

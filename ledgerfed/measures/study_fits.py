@@ -13,7 +13,7 @@ from ledgerfed.measures.study_words import ROUGH, Z_95, Row, Table, rows_left_ou
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.payload import row_start
 
-HEADER: Final = ("term", "coef", "se", "z", "p", "low", "high", "ratio", "ratio_low", "ratio_high")
+HEADER: Final = ("term", "coef", "se", "z", "p", "lower", "upper", "ratio", "ratio_lower", "ratio_upper")
 RATIOS: Final = {BINOMIAL: "odds ratio", POISSON: "rate ratio", COX: "hazard ratio"}
 """What the exponential of a coefficient is; a linear model has none."""
 LARGE_PULL: Final = 2

@@ -142,7 +142,7 @@ def _life_table(shown: Shown, curves: Curves) -> Grid:
             row["group"],
             readable(row["time"]),
             *(f"{row[count]:,}" for count in ("at_risk", "events", "censored")),
-            _with_interval(row["survival"], row["low"], row["high"], ".3f"),
+            _with_interval(row["survival"], row["lower"], row["upper"], ".3f"),
         )
         for row in shown.records()
     )
@@ -151,7 +151,7 @@ def _life_table(shown: Shown, curves: Curves) -> Grid:
 
 def _coefficients(shown: Shown, fit: Regression) -> Grid:
     ratio = RATIOS.get(fit.family)
-    interval = ("ratio", "ratio_low", "ratio_high") if ratio else ("coef", "low", "high")
+    interval = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
     rows = (
         (
             row["term"],

@@ -216,5 +216,5 @@ def own_index(members: Sequence[bytes], file: FederationFile, address: bytes) ->
 
     call = task_of_federation(file.config).results_call(file.config)
     raise NotFoundError(
-        f"{known[address]!r} has left the federation; `{call}` still works, with the last shared model"
+        f"{known[address]!r} has left the federation; `{call}` still works, with the last global model"
     )

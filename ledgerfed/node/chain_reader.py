@@ -30,7 +30,7 @@ def require_member(view: FederationState, index: int, address: bytes) -> None:
     if view.members[index : index + 1] != (address,):
         raise NoMemberError(
             f"the key {to_hex(address)} is not that of member {index}; use the member's key. If it has left, "
-            "its results stay available, with the last shared model"
+            "its results stay available, with the last global model"
         )
 
 

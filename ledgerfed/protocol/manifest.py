@@ -81,7 +81,7 @@ _IN_WORDS = {
     Reason.INCONSISTENT_INFORMATION: "sent a model that contradicts its own data",
     Reason.OUT_OF_RANGE: "sent figures far outside what such data can give",
     Reason.UNSTABLE: "sent a model whose forecasts would grow without end",
-    Reason.BASE_COPY: "sent the shared model back instead of training",
+    Reason.BASE_COPY: "sent the global model back instead of training",
     Reason.COPY: "sent a copy of another update",
     Reason.OUTLIER: "sent a model that is far from everybody else's",
     Reason.UNSCORED: "was scored by too few members",

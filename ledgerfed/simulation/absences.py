@@ -14,7 +14,7 @@ def absences(names: Sequence[str], sat_out: Iterable[SatOut], left_out: Iterable
     """Yield why members sent no update and why series are in none, once for all rounds with that reason."""
     rounds: dict[tuple[str, str], list[str]] = {}
     for member in sat_out:
-        rounds.setdefault((f"{names[member.index]!r} sat out", member.why), []).append(str(member.round))
+        rounds.setdefault((f"{names[member.index]!r} skipped", member.why), []).append(str(member.round))
     for series in left_out:
         rounds.setdefault((f"{series.series!r} is left out of", series.why), []).append(str(series.round))
     for (who, why), numbers in rounds.items():

@@ -1,4 +1,4 @@
-"""The tables `verdicts()` and `rounds()`, which begin with the same columns in every simulation.
+"""The tables `verdicts()` and `rounds()`, which share their columns in every simulation.
 
 Internal: it may change in any release.
 """
@@ -66,6 +66,11 @@ def round_table(decided: Sequence[Manifest], names: Sequence[str]) -> pd.DataFra
         for manifest in decided
     ]
     return pd.DataFrame(rows, columns=ROUND_COLUMNS)
+
+
+def released_first(table: pd.DataFrame, *columns: str) -> pd.DataFrame:
+    """Return the table with these columns first: a program may read released ones by their position."""
+    return table.reindex(columns=[*dict.fromkeys((*columns, *table.columns))])
 
 
 def _named(manifest: Manifest, names: Sequence[str]) -> list[tuple[str, Verdict]]:

@@ -46,7 +46,7 @@ _ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
         "its autoregression is explosive",
         "check the newest rows for wrong values; a series that keeps growing needs more rows",
     ),
-    Reason.BASE_COPY: ("it does not differ from the shared model", "wait for new rows"),
+    Reason.BASE_COPY: ("it does not differ from the global model", "wait for new rows"),
     Reason.COPY: (
         "it shows the same data as an earlier update of another member",
         "give only rows that no other member trains on",
@@ -63,7 +63,7 @@ _VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     Reason.TOO_FEW_SAMPLES: ("it claims no examples", "let fit return the number of its examples"),
     Reason.OUT_OF_RANGE: ("its values are out of range", "lower the learning rate, and scale the inputs"),
     Reason.BASE_COPY: (
-        "it does not differ from the shared model",
+        "it does not differ from the global model",
         "let fit train and return the new parameters, or raise the learning rate",
     ),
     Reason.COPY: (

@@ -148,7 +148,7 @@ def test_during_a_refit_the_finished_model_answers_without_public_intervals(refi
     [
         ("/", "Fit 2: sum of the members' directions"),
         ("/sums", FINDING),
-        ("/model", "The shared model of round 5"),
+        ("/model", "The global model of round 5"),
         ("/rounds/5", "The fit is done"),
         ("/members/4", "rejection by the test of directions"),
         ("/risks", "not known"),

@@ -56,7 +56,7 @@ def test_a_new_round_appears_without_a_reload(running: tuple[str, Path], tmp_pat
         week = known.groupby("clinic").tail(7)
         week = week.assign(day=week["day"] + pd.Timedelta(7, "D"))
         pd.concat([known, week]).to_csv(table, index=False)
-        until(lambda: "The newest shared model: round 1" not in browser.find_element("tag name", "body").text)
+        until(lambda: "The newest global model: round 1" not in browser.find_element("tag name", "body").text)
         assert browser.execute_script("return window.untouched")
         assert browser.errors(url) == []
 

@@ -67,10 +67,10 @@ def show(served):
 
 def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     text = str(show("/"))
-    assert "It works: the newest shared model came" in text
+    assert "It works: the newest global model came" in text
     assert "Round 5 is under way" in text
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
-    assert "The newest shared model: round 4" in text
+    assert "The newest global model: round 4" in text
     assert "1 update was rejected" in text
     assert "West <b>&</b> Co was rejected: it sent a model that makes the others' predictions worse" in text
     assert "North committed to an update that never arrived, as after a crash." in text
@@ -142,7 +142,7 @@ def test_a_round_says_so_if_the_chain_does_not_tell_what_it_cost(served, show):
 
 def test_a_round_names_who_was_heard_and_who_signed(show):
     text = str(show("/rounds/2"))
-    assert "Round 2: a new shared model" in text
+    assert "Round 2: a new global model" in text
     assert "West <b>&</b> Co sent a copy of another update" in text
     assert "East sent no update" in text
     assert "Signed by North" in text

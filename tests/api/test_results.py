@@ -34,7 +34,7 @@ from ledgerfed.replay.words import namer
 
 PAGES = ("/", "/results", "/history", "/rounds", "/rounds/0", "/rounds/1", "/members/1", "/trail")
 OF_TRAINING = re.compile(
-    r"forecast|\brisks?\b|\btrain|hold-out|new batch|shared model|scored by|declared cases", re.IGNORECASE
+    r"forecast|\brisks?\b|\btrain|hold-out|new batch|global model|scored by|declared cases", re.IGNORECASE
 )
 
 

@@ -124,12 +124,12 @@ def test_no_page_speaks_of_scores_or_reports(clinics):
         ("/sums", "Given up: batch 3 in round 4."),
         ("/sums", "round 5: =1+1 signed two rosters for one batch"),
         ("/docs", "/v1/federations/{federation}/sums"),
-        ("/rounds/1", "It gave the columns their shared units"),
+        ("/rounds/1", "It standardised the columns"),
         ("/rounds/2", "given up; the next round began anew"),
         ("/rounds/3", "Flipper is not in the sum"),
         ("/rounds/4", "its values enter no other sum"),
         ("/rounds/5", "<b>South</b> signed a false share of the sum"),
-        ("/model?of_round=1", "The first shared model comes with the next sum"),
+        ("/model?of_round=1", "The first global model comes with the next sum"),
     ],
 )
 def test_pages_say(clinics, page, words):
@@ -143,4 +143,4 @@ def test_a_member_gets_risks_once_a_sum_has_fitted_a_model(serve, clinics):
     early = serve(walk)
     assert "There is no list" in early.words("/risks")
     assert early.client.get("/v1/risks").status_code == 404
-    assert "The first shared model comes with the next sum" in early.words("/model")
+    assert "The first global model comes with the next sum" in early.words("/model")

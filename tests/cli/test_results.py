@@ -78,6 +78,7 @@ def test_a_workspace_with_a_chain_its_bundle_and_its_server_give_the_same(
         create_app(Settings(workspace=home)), "http://localhost", client=("127.0.0.1", 1)
     ) as client:
         served = client.get(f"/v1/federations/0x{file.federation.contract.hex()}/results").json()
+    served["results"] = served["items"]
     assert own == {key: audited[key] for key in own} == {key: served[key] for key in own}
     assert run(["audit", "report", "--dir", str(home), "-o", str(tmp_path / "report.pdf")]) == 0
 

@@ -136,7 +136,7 @@ def test_no_certified_round_is_lost_and_no_share_is_in_a_backup(nodes):
     called = {study: called_certified(nodes, study, ("south", "west")) for study in MEMBERS}
     del nodes.nodes["north"]
     shutil.rmtree(nodes.home("north"))
-    assert "hidden: no value may enter two secure sums" in restore(nodes, "east", "east.backup")
+    assert "hidden: no value may enter two hidden sums" in restore(nodes, "east", "east.backup")
 
     address = f"127.0.0.1:{free_ports(1, nodes.root / 'south')}"
     for name in PARTNERS:

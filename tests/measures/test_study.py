@@ -90,8 +90,8 @@ def test_curves_intervals_and_the_test_are_those_of_the_binned_rows():
         spread = norm.ppf(0.975) * pooled.surv_prob_se / pooled.surv_prob / np.log(pooled.surv_prob)
         assert [*own["at_risk"]] == [*pooled.n_risk]
         assert [*own["survival"]] == pytest.approx(pooled.surv_prob)
-        assert [*own["low"]] == pytest.approx(pooled.surv_prob ** np.exp(-spread))
-        assert [*own["high"]] == pytest.approx(pooled.surv_prob ** np.exp(spread))
+        assert [*own["lower"]] == pytest.approx(pooled.surv_prob ** np.exp(-spread))
+        assert [*own["upper"]] == pytest.approx(pooled.surv_prob ** np.exp(spread))
     common = np.array(found.table["common"][1:], float)
     assert (found.logrank.statistic, found.logrank.pvalue) == pytest.approx(
         survdiff(common[np.searchsorted(common, rows["days"])], dead, rows["arm"])

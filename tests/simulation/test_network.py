@@ -63,7 +63,7 @@ class Failing(TinyClient):
 )
 def test_a_failing_client_costs_only_its_member_the_round(fit, said, steps):
     plan = {"gossip_steps": steps, "rule": "geometric-median"}  # under which its scores move no weight
-    with pytest.warns(UserWarning, match=f"'4' sat out round 1, 2: .*{said}"):
+    with pytest.warns(UserWarning, match=f"'4' skipped round 1, 2: .*{said}"):
         fed = lf.simulate_network([*tiny_clients(), Failing(fit)], 2, **plan)
     alone = lf.simulate_network(tiny_clients(), 2, **plan)
     assert len(fed.notes) == 1
@@ -139,7 +139,7 @@ def test_a_wrong_argument_gets_one_line(clients, options, said):
 
 def test_without_a_certified_round_the_first_cause_is_raised():
     with pytest.raises(
-        lf.FitError, match=r"no round was certified; '0' sat out round 1: .*ZeroDivisionError"
+        lf.FitError, match=r"no round was certified; '0' skipped round 1: .*ZeroDivisionError"
     ):
         lf.simulate_network([Failing(lambda *_: 1 / 0) for _ in range(4)], 1)
 

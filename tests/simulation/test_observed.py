@@ -114,7 +114,7 @@ def test_a_pretrained_model_does_not_halve_the_sensors_effect():
 def test_a_series_too_short_to_train_gets_the_sensors_effect_from_the_others():
     df = sensed(members="abcde")
     found = lf.simulate(df[(df["unique_id"] != "e") | (df.index >= 984)], h=1).forecasts().found[-1]
-    assert "shared model" in found.rests
+    assert "global model" in found.rests
     assert found.mean[0] == pytest.approx(100 + 10 * df["sensor"].iloc[-1], abs=2)
 
 

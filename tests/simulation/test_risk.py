@@ -79,7 +79,7 @@ def test_a_member_s_local_model_owes_nothing_to_the_others_outcomes_and_the_gain
     ours, theirs = (one.compare(TEST, TEST_TABLES).iloc[0] for one in (fed, flipped))
     assert (ours.model, ours.log_loss) == ("local", pytest.approx(theirs.log_loss))
     assert re.match(
-        r"the log loss is \d+ % smaller together than alone \(gain \d", fed.summary(TEST, TEST_TABLES)[0]
+        r"the log loss is \d+ % smaller with the federated .*\(gain \d", fed.summary(TEST, TEST_TABLES)[0]
     )
 
 

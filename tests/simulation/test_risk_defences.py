@@ -181,7 +181,7 @@ def test_weights_and_refusals_are_told_by_member():
     assert counted <= 80
     assert f"member 0 counts for {counted:.0f} of 520 (size cap" in note(notes_on(old.published()), "weight")
     fed = fit(*generated(6)[:2], byzantine={"s5": "flip"})
-    assert "'s5'" in note(fed.notes, "refused in round")
+    assert "'s5'" in note(fed.notes, "rejected in round")
     weights = fed.verdicts().groupby("member").weight.last()
     assert fed.cases().counted.tolist() == pytest.approx((EACH * weights).tolist())
 
@@ -194,10 +194,10 @@ def test_sums_in_one_pass_say_what_counts_and_what_cannot_be_known():
     assert cases.counted.sum() == pytest.approx(rounds.decided[-1].sums.state[0] / 65536, rel=1e-3)
     assert cases.sent.sum() == rounds.fit.cases < len(outcomes)
     assert "bounds of a sum" in cases.why.large
-    assert f"'large' counts for {cases.counted.large:.0f} of 600" in note(fed.notes, "secure sums")
+    assert f"'large' counts for {cases.counted.large:.0f} of 600" in note(fed.notes, "hidden sums")
     last = fed.trained.secure, fed.basis, rounds.decided[-1], rounds.model
     public = notes_on(Defences.published(*last, {}.__getitem__))
-    assert f"count for {cases.counted.sum():.0f}" in note(public, "secure sums")
+    assert f"count for {cases.counted.sum():.0f}" in note(public, "hidden sums")
     assert note(public, "shared units").startswith(str(len(outcomes) - rounds.fit.cases))
     assert "not known" in note(public, "updates are hidden")
     noisy = fit(outcomes, table, epsilon=3)

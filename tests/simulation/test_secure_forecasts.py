@@ -36,8 +36,8 @@ def test_members_take_part_in_as_many_sums_as_their_histories_allow(secure):
         (0, 1, 2, 3, 4),
         *[(0, 1, 2, 3)] * 2,
     ]
-    assert "updates are hidden; 3 secure sums of 4 to 5 members made the model" in secure.notes
-    assert any("'shop 4' sat out round 2, 3: a batch takes" in note for note in secure.notes)
+    assert "updates are hidden; 3 sums of 4 to 5 members made the model" in secure.notes
+    assert any("'shop 4' skipped round 2, 3: a batch takes" in note for note in secure.notes)
     assert secure.refused.empty
 
 
@@ -76,7 +76,7 @@ def test_with_too_few_batches_for_a_sum_each_series_is_forecast_alone(tmp_path):
     assert not fed.trained_together
     assert (
         fed.notes[-1]
-        == "too few members have a batch for a secure sum: each series has only its local forecast"
+        == "too few members have a batch for secure aggregation: each series has only its local forecast"
     )
     with pytest.raises(InvalidValueError, match="needs 5 members with a batch, and 'shop 4' has none"):
         lf.simulate(df, 3, workspace=tmp_path / "ledger", **SECURE)
@@ -95,7 +95,7 @@ def test_the_command_takes_privacy_and_leaves_epsilon_to_risk(tmp_path):
     shops(*[120] * 4).to_csv(table := tmp_path / "shops.csv", index=False)
     asked = ["simulate", str(table), "--family", "ar", "--privacy", "secure-sum"]
     notes = json.loads(CliRunner().invoke(app, [*asked, "--json"]).stdout)["notes"]
-    assert "updates are hidden; 1 secure sum of 4 members made the model" in notes
+    assert "updates are hidden; 1 sum of 4 members made the model" in notes
     assert "--epsilon belongs to --task risk" in str(
         CliRunner().invoke(app, [*asked, "--epsilon", "1"]).exception
     )

@@ -140,7 +140,7 @@ def test_a_member_that_flips_its_labels_is_named_and_the_others_fit_without_it()
         ({"privacy": "open", "epsilon": 2}, 'epsilon needs privacy "secure-sum"'),
         ({"delta": 1e-6}, "there is no epsilon"),
         ({"publish_units": "no"}, "publish_units is true or false"),
-        ({"publish_units": False}, "has no shared units"),
+        ({"publish_units": False}, "has no standardisation"),
     ],
 )
 def test_choices_that_clash_get_one_line(options, message):
@@ -152,7 +152,7 @@ def test_choices_that_clash_get_one_line(options, message):
 def test_too_few_members_with_a_batch_get_the_reason(fit):
     outcomes, modalities = sites(members=4, each=60)
     few = outcomes[outcomes.site.isin(["s0", "s1"]) | (outcomes.unique_id % 60 < 1)]
-    with pytest.raises(FitError, match=r"2 members have a batch; a sum needs 3; 's3' sat out: 1 unit "):
+    with pytest.raises(FitError, match=r"2 members have a batch; a sum needs 3; 's3' skipped it: 1 unit "):
         trained(few, modalities, **fit)
 
 

@@ -129,7 +129,7 @@ def test_a_column_that_is_known_ahead_moves_the_forecast():
     assert "if closed is known ahead, add the rows to come, with an empty 'y'" in unknown.notes
 
     later = df[["unique_id"]].drop_duplicates().merge(_days_after(df, [0.0] * 3 + [1.0]), how="cross")
-    with pytest.warns(UserWarning, match="'closed' is not known for 1 of 5 rows ahead, the first is"):
+    with pytest.warns(UserWarning, match="'closed' is not known for 1 of 5 future rows, the first is"):
         further = known.forecast(h=5, X_df=later)["ledgerfed"].to_numpy().reshape(-1, 5)
     usual = unknown.forecast(h=5)["ledgerfed"].to_numpy().reshape(-1, 5)
     assert (further[:, 3] - usual[:, 3] < -40).all()

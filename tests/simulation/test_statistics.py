@@ -91,7 +91,7 @@ def test_on_bins_of_one_time_each_curves_intervals_and_log_rank_test_are_the_exa
     spread = np.exp(1.959964 * exact.surv_prob_se / exact.surv_prob / np.log(exact.surv_prob))
     assert shown.at_risk.tolist() == exact.n_risk.tolist()
     assert curves.survival_function["treated"].to_numpy() == pytest.approx(exact.surv_prob)
-    assert shown.high.to_numpy() == pytest.approx(exact.surv_prob**spread)
+    assert shown.upper.to_numpy() == pytest.approx(exact.surv_prob**spread)
     test = curves.logrank
     assert (test.statistic, test.pvalue) == pytest.approx(
         survdiff(rows.time, rows.dead, rows.arm == "treated")

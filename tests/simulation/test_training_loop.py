@@ -97,7 +97,7 @@ def test_only_the_drawn_train_and_the_model_learns_without_a_note_on_the_others(
     assert verdicts["verdict"].value_counts().to_dict() == {"admitted": 18, "not-drawn": 18}
     assert not verdicts[verdicts["verdict"] == "not-drawn"]["bytes"].any()
     assert accuracy(np.concatenate([array.ravel() for array in fed.parameters()])) > 0.85
-    assert not [note for note in fed.notes if "refused" in note or "sat out" in note]
+    assert not [note for note in fed.notes if "rejected" in note or "skipped" in note]
 
 
 @pytest.mark.parametrize(("members", "who"), [(2, "all 2"), (3, "2 of the 3"), (4, "3 of the 4")])

@@ -16,7 +16,7 @@ from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*secure sums")
+pytestmark = pytest.mark.filterwarnings("ignore:.*hidden sums")
 
 
 def generated(units, cases=1, seed=0):

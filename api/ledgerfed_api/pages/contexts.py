@@ -318,7 +318,7 @@ class Page:
             return f"This page stands still: {reached.trouble}", False
         if training_finish(self.view) is not None:
             return "The training is finished.", True
-        model = "sum" if self.view.has_plan else "shared model"
+        model = "sum" if self.view.has_plan else "global model"
         if head is None or last is None:
             return f"No round has ended yet: the first {model} comes with the first one.", True
         faults = self.view.state.disputes

@@ -64,7 +64,7 @@ def outcome(found: RoundRecord, *, hidden: bool = False, planned: bool = False) 
         return "a new sum" if found.number else "the plan was fixed"
     if found.phase == Phase.CERTIFIED:
         is_same = hidden and found.number and found.model == found.base_model
-        return "a new sum; the model stays" if is_same else "a new shared model"
+        return "a new sum; the model stays" if is_same else "a new global model"
     if found.phase != Phase.ABORTED:
         return "under way"
     if is_idle(found):

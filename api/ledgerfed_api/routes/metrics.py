@@ -154,14 +154,14 @@ def _values(view: View, *, is_failing: bool) -> Iterator[tuple[str, str, dict[st
     yield "breaches", "Proven breaches of the protocol", {}, len(view.state.disputes)
     standing = LedgerSummary.of(view.state)
     given_up = 0 if standing is None else len(failed_rounds(standing))
-    yield "rounds_given_up_in_a_row", "Rounds given up since the last shared model", {}, given_up
+    yield "rounds_given_up_in_a_row", "Rounds given up since the last global model", {}, given_up
     newest = read_rounds(view.connection, view.id, after=None, limit=1, phase=int(Phase.CERTIFIED))
     if not newest or not (last := newest[0]).ended_block:
         return
     block = canonical_block(view.connection, view.id, last.ended_block)
     if block is not None:
-        yield "last_model_timestamp_seconds", "When the newest shared model came", {}, block.timestamp
+        yield "last_model_timestamp_seconds", "When the newest global model came", {}, block.timestamp
     verdicts = Counter(verdict.reason for verdict in view.verdicts(last))
     for reason in Reason:
         labels = {"verdict": reason.name.lower()}
-        yield "updates", "Updates in the round of the newest shared model", labels, verdicts[reason]
+        yield "updates", "Updates in the round of the newest global model", labels, verdicts[reason]

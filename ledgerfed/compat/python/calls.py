@@ -23,8 +23,7 @@ def besides(
     """Make a function with a released signature into one that also takes the calls of `today`.
 
     A call is an old one if `when` says so of its arguments; by default, if only the released signature takes
-    it. It warns that `old` is deprecated, and what to use `instead`, unless a command made it: its user
-    could do nothing about that.
+    it. It warns that `old` is deprecated, and what to use `instead`.
     """
 
     def decorate(released: Function) -> Function:
@@ -39,9 +38,7 @@ def besides(
         def call(*args: Any, **kwargs: Any) -> Any:
             if not is_old(*args, **kwargs):
                 return today(*args, **kwargs)
-            depth = _frames_of(call)
-            if not str(sys._getframe(depth).f_globals.get("__name__")).startswith("ledgerfed.cli."):
-                warn(old, instead, stacklevel=1 + depth)
+            warn(old, instead, stacklevel=1 + _frames_of(call))
             return released(*args, **kwargs)
 
         del vars(call)["__wrapped__"]  # it has two functions behind it, and a signature of its own

@@ -96,7 +96,7 @@ def _about_batches(decisions: Decisions) -> Iterator[str]:
     rows = terms.rows + rows_before(decisions.basis())
     yield (
         f"a member needs {rows} rows for its first update, and as many new ones for each next one; "
-        "the shared model changes only that often"
+        "the global model changes only that often"
     )
 
 

@@ -185,7 +185,7 @@ class NodeForecasting(NodeTask):
         if any(context.drift for context in contexts):
             self._reporter.report(
                 "drift",
-                "the newest rows differ from what the shared model expects: older ones count for less now",
+                "the newest rows differ from what the global model expects: older ones count for less now",
             )
         return contexts
 

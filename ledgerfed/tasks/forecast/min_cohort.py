@@ -43,7 +43,7 @@ def shortage(series: int, least: int) -> str | None:
         return None
     return (
         f"{series} series here, and this federation asks for {least} behind all that a member sends: "
-        f"this node sends nothing until it has {least}, and forecasts with the shared model"
+        f"this node sends nothing until it has {least}, and forecasts with the global model"
     )
 
 

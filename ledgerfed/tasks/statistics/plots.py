@@ -43,7 +43,7 @@ def curves_figure(shown: Shown) -> Figure:
     for k, rows in enumerate(groups.values()):
         times = [0.0, *(row["time"] for row in rows)]
         survival, low, high = (
-            np.array([1.0, *(row[name] for row in rows)], float) for name in ("survival", "low", "high")
+            np.array([1.0, *(row[name] for row in rows)], float) for name in ("survival", "lower", "upper")
         )
         chart.plot(times, survival, color=f"C{k}", marker=".", markersize=4)
         chart.fill_between(times, low, high, color=f"C{k}", alpha=0.18, linewidth=0)
@@ -66,7 +66,7 @@ def curves_figure(shown: Shown) -> Figure:
 def forest_figure(shown: Shown) -> Figure:
     """Return a row for each term but the intercept: ratios on a logarithmic axis, or else coefficients."""
     ratio = RATIOS.get(cast("Regression", shown.analysis).family)
-    names = ("ratio", "ratio_low", "ratio_high") if ratio else ("coef", "low", "high")
+    names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
     pairs = zip(shown.records(), grid_of(shown).rows, strict=True)
     rows, texts = zip(*((row, cells[1]) for row, cells in pairs if row["term"] != INTERCEPT), strict=True)
     value, low, high = (np.array([row[name] for row in rows], float) for name in names)

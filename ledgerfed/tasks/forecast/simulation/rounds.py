@@ -205,7 +205,9 @@ def _require_a_sum(config: FederationConfig, names: Sequence[str], rehearsal: Pl
     if not rehearsal.decided:
         first = rehearsal.sat_out[0]
         why = f"{names[first.index]!r} has none: {first.why}"
-        raise InvalidValueError(f"a secure sum needs {config.min_updates} members with a batch, and {why}")
+        raise InvalidValueError(
+            f"secure aggregation needs {config.min_updates} members with a batch, and {why}"
+        )
 
 
 def _given_up(record: PlayedRounds, *, on_chain: bool, is_secure: bool) -> tuple[str, ...]:

@@ -63,7 +63,9 @@ def sum_tasks(members: Sequence[Sequence[Panel]], attacks: Mapping[int, UpdateMa
     tasks: list[SumTask] = [ForecastSums(partial(tuple, panels)) for panels in members]
     for index, attack in attacks.items():
         if not isinstance(attack, SignFlip | FreeRider):
-            raise InvalidValueError(f"{attack!r} makes open updates; attack a secure sum by a sign flip")
+            raise InvalidValueError(
+                f"{attack!r} makes open updates; under secure aggregation, use a sign flip"
+            )
         tasks[index] = Hostile(tasks[index], attack.hidden)
     return tasks
 
@@ -73,7 +75,7 @@ def of_sums(played: Played, *, hostile: bool) -> str:
     sizes = sorted({len(manifest.sums.roster) for manifest in played.decided if manifest.sums})
     members = " to ".join(map(str, dict.fromkeys(sizes[:1] + sizes[-1:])))
     count = len(played.decided)
-    note = f"updates are hidden; {count} secure sum{'s' * (count != 1)} of {members} members made the model"
+    note = f"updates are hidden; {count} sum{'s' * (count != 1)} of {members} members made the model"
     if hostile:
         note += ". A Byzantine member is limited by the bounds, and is neither rejected nor named"
     return note

@@ -126,7 +126,7 @@ class Simulation:
             needed = updates_among(len(self.members), fewest_updates(FEWEST_TOLERANT))
             few = f"a round needs {needed} members that can train, and {able} can"
             if self._played.sat_out:
-                few = "too few members have a batch for a secure sum"
+                few = "too few members have a batch for secure aggregation"
             self.notes += (f"{few}: each series has only its local forecast",)
         if self._rounds and privacy != OPEN:
             self.notes += (of_sums(self._played, hostile=bool(attacks)),)

@@ -39,7 +39,7 @@ from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds, required_best
-from ledgerfed.simulation.verdicts import is_rejected, round_table, verdict_table
+from ledgerfed.simulation.verdicts import is_rejected, released_first, round_table, verdict_table
 from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
@@ -328,7 +328,8 @@ class NetworkSimulation:
                 **credit_of(verdict),
             }
 
-        return verdict_table(self._played.decided, self.members, of_networks)
+        table = verdict_table(self._played.decided, self.members, of_networks)
+        return released_first(table, "round", "member", "verdict", "weight", "reputation", "bytes")
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds: how many were admitted, who was rejected, and the model's hash."""

@@ -41,7 +41,7 @@ from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.byzantine import attacks_by_member
 from ledgerfed.simulation.loop import NAME
 from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.verdicts import round_table, verdict_table
+from ledgerfed.simulation.verdicts import released_first, round_table, verdict_table
 from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
@@ -327,6 +327,7 @@ class RiskSimulation:
             step=[m.fit.step / ONE if m.fit else 0.0 for m in decided],
             converged=[m.fit is not None and m.fit.converged for m in decided],
         )
+        frame = released_first(frame, "round", "admitted", "refused", "step", "converged", "model")
         if secure is None or not secure.has_descent:
             return frame
         stages = [FitProgress.of(secure, manifest) for manifest in decided]
@@ -344,8 +345,10 @@ class RiskSimulation:
         """
         decided, secure = self._federation.rounds.decided, self._federation.secure
         if secure is None or not secure.has_descent:
-            return verdict_table(decided, self.members)
-        return verdict_table(decided, self.members, lambda _, verdict: {"agreement": agreement_of(verdict)})
+            table = verdict_table(decided, self.members)
+        else:
+            table = verdict_table(decided, self.members, lambda _, one: {"agreement": agreement_of(one)})
+        return released_first(table, "round", "member", "reason", "weight")
 
     def features(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
@@ -383,7 +386,7 @@ def _sat_out(federation: RiskFederation) -> Iterator[str]:
         [*federation.cohorts], (one for one in sat_out if one.index in members[:WITH_WHY]), ()
     )
     if members[WITH_WHY:]:
-        yield f"{counted(len(members) - WITH_WHY, 'further member')} sat out; `verdicts()` has the rounds"
+        yield f"{counted(len(members) - WITH_WHY, 'further member')} skipped rounds; `verdicts()` has them"
 
 
 def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis, *, by_descent: bool) -> Iterator[str]:

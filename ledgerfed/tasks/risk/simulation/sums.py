@@ -116,7 +116,7 @@ def play_sums(
 def _require_fit(names: Sequence[str], record: PlayedRounds) -> None:
     if last_fit(record) is None:
         absent = record.sat_out[-1]
-        raise FitError(f"{uncertified(record)[0]}; {names[absent.index]!r} sat out: {absent.why}")
+        raise FitError(f"{uncertified(record)[0]}; {names[absent.index]!r} skipped it: {absent.why}")
 
 
 class _CountingRun(SumRun):

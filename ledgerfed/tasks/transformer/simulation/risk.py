@@ -41,7 +41,7 @@ from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.record import KeptModel, required_best
-from ledgerfed.simulation.verdicts import round_table, verdict_table
+from ledgerfed.simulation.verdicts import released_first, round_table, verdict_table
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
@@ -331,7 +331,8 @@ class RiskTransformerSimulation:
 
     def verdicts(self) -> pd.DataFrame:
         """Return every certified round's verdict on every member, with its update's weight from 0 to 1."""
-        return verdict_table(self._played.decided, self.members, lambda one, _: {"model": to_hex(one.model)})
+        table = verdict_table(self._played.decided, self.members, lambda one, _: {"model": to_hex(one.model)})
+        return released_first(table, "round", "member", "reason", "weight", "model")
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds: how many were admitted, who was rejected, and the model's hash."""
