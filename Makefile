@@ -46,7 +46,10 @@ demo: $(VENV)/installed
 check: lint
 	$(PYTEST) -n 2 -m "not slow and not integration"
 
-test: lint analyse docs test-installed
+# Each of the checks before the suite uses one core.
+test:
+	$(MAKE) --jobs 2 lint docs $(CLIENTS) analyse
+	$(MAKE) test-installed
 
 test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)

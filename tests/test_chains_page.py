@@ -39,7 +39,8 @@ def test_every_command_of_the_page_runs(tmp_path: Path) -> None:
     done = run_in_shell(_script(), clinics)
     logs = "".join(path.read_text()[-1500:] for path in sorted(clinics.glob("*.log")))
     assert done.code == 0, done.out + done.err + logs
-    listed, _ = json.JSONDecoder().raw_decode(done.out, done.out.index('{"items"'))
+    items = done.out.index('"items"')
+    listed, _ = json.JSONDecoder().raw_decode(done.out, done.out.rindex("\n", 0, items) + 1)
     (federation,) = listed["items"]
     founded = json.loads((clinics / "south" / "founded.json").read_text())
     assert federation["contract"] == founded["contract"]

@@ -34,7 +34,7 @@ def invite(
     """Print the command by which an invitee joins.
 
     After the founding any member can invite. Its node must run, and the invitee must reach its join
-    endpoint (--door).
+    endpoint (`--door`).
 
     Example: ledgerfed invite south  # Invite a new member
 
