@@ -192,7 +192,7 @@ class Risk(Schema):
         description="The variables that raise the risk most, with values and log odds, the largest first; "
         "only `no data` for a case that has none"
     )
-    reasons: str = Field(**replaced_by("reason_list"))
+    reasons: Annotated[str, replaced_by("reason_list")]
     doubts: str = Field("", description="Values far from the model's range, and what was done with them")
     clipped: str = Field("", description="Other extreme values, each with the value that it was cut to")
     since_entry: Real | None = Field(

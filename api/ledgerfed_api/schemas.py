@@ -33,9 +33,9 @@ _VERDICT = (
 _STANDING = "As `verdict`, but a rejected update is `breach` if a fault is proven, and else `refused`"
 
 
-def replaced_by(name: str) -> dict[str, Any]:
-    """Return the arguments of `Field` for a released field that another one replaces."""
-    return {"description": f"Deprecated: use `{name}`", "json_schema_extra": {"deprecated": True}}
+def replaced_by(name: str) -> Any:
+    """Return the annotation of a released field that another one replaces."""
+    return Field(description=f"Deprecated: use `{name}`", json_schema_extra={"deprecated": True})
 
 
 class Schema(BaseModel):
@@ -332,7 +332,7 @@ class Aggregation(Schema):
 
     rule: str
     byzantine: int
-    hostile: int = Field(**replaced_by("byzantine"))
+    hostile: Annotated[int, replaced_by("byzantine")]
     mixing: bool = Field(description="Every update was first averaged with its nearest neighbours")
 
 

@@ -6,7 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import pandas as pd
 
@@ -18,7 +18,7 @@ CLINICS: Final = 4
 """The fewest members of whom no single one can open another's shares."""
 TIME, EVENT = "days", "death_or_transplant"
 FORMULA: Final = f"{TIME} ~ treatment + age + bilirubin"
-CODEBOOK: Final = {
+CODEBOOK: Final[dict[str, dict[str, Any]]] = {
     TIME: {"range": [0, 6000]},
     EVENT: {"levels": [0, 1]},
     "treatment": {"levels": ["placebo", "penicillamine"]},

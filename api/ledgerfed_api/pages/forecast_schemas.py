@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -90,7 +90,7 @@ class Forecasts(Paged):
     notes: list[str] = Field(description="What was not used, and which series have no forecast")
     level: float | None = Field(description="Of `lower` and `upper`: the highest one; null without rows")
     items: list[ForecastItem]
-    forecasts: list[ForecastRow] = Field(**replaced_by("items"))
+    forecasts: Annotated[list[ForecastRow], replaced_by("items")]
 
 
 class TriedModel(BaseModel):
@@ -99,7 +99,7 @@ class TriedModel(BaseModel):
     model: str
     weight: float = Field(description="Its share of the forecast")
     local_weight: float = Field(description="Its share of the local forecast")
-    weight_alone: float = Field(**replaced_by("local_weight"))
+    weight_alone: Annotated[float, replaced_by("local_weight")]
     validation_error: float | None = Field(description="RMSE in rolling-origin validation")
     chosen: bool = Field(description="Whether it makes the member's update")
     parameters: dict[str, float | None]
@@ -121,13 +121,13 @@ class TriedModelSummary(BaseModel):
     chosen: int = Field(description="For so many series")
     weight: float
     local_weight: float
-    weight_alone: float = Field(**replaced_by("local_weight"))
+    weight_alone: Annotated[float, replaced_by("local_weight")]
 
 
 class ForecastModels(Paged):
     """The models behind a member's newest forecasts."""
 
     items: list[SeriesModels]
-    series: list[SeriesModels] = Field(**replaced_by("items"))
+    series: Annotated[list[SeriesModels], replaced_by("items")]
     summary: list[TriedModelSummary] = Field(description="Over all series, on every page")
     notes: list[str] = Field([], description="What was not used, and which series have no forecast")
