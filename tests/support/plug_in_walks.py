@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from functools import cache
-from importlib.metadata import EntryPoint
+from functools import cache, partialmethod
+from importlib.metadata import EntryPoint, entry_points
 
 from ledgerfed.protocol.task import TaskId
 from support.audited_federation import Walk, make_config
@@ -58,12 +58,14 @@ def plug_in_walk(scheme: str) -> Walk:
 
 def loaded_tasks(monkeypatch) -> list[str]:
     """Return a list that gets the name of each task whose entry point is loaded from now on."""
-    loaded, load = [], EntryPoint.load
+    loaded = []
 
-    def watched(point):
+    def watched(point, load):
         if point.group == "ledgerfed.tasks":
             loaded.append(point.name)
         return load(point)
 
-    monkeypatch.setattr(EntryPoint, "load", watched)
+    # Once a library has imported the backport importlib_metadata, installed entry points are of its class.
+    for kind in {EntryPoint, *map(type, entry_points(group="ledgerfed.tasks"))}:
+        monkeypatch.setattr(kind, "load", partialmethod(watched, kind.load))
     return loaded
