@@ -178,7 +178,7 @@ def test_a_cell_of_the_heat_map_and_a_search_lead_to_a_round(site, browser):
 def test_an_open_page_says_that_a_change_waits_and_that_its_server_is_gone(site, browser, page):
     browser.get(site.url + page)
     browser.execute_script("window.untouched = true")
-    assert text(browser, "#notices").strip().startswith("Sitting out: East")  # it missed the last round
+    assert text(browser, "#notices").strip().startswith("Skipping rounds: East")  # it missed the last round
     assert "is announced" not in text(browser, "#notices")
     site.chain.propose(site.chain.change(leaves=[3], committee=(0, 1, 2)))
     index_anew(site.store, site.chain)

@@ -36,7 +36,7 @@ def test_a_server_without_a_node_tells_of_aborts_and_absences_until_a_round_is_c
         served.chain.abort()
     served.observer.advance()
     status, found = checks(served.client)
-    assert (status, found["members-sit-out"]) == (503, "Sitting out: east (no update in round 1).")
+    assert (status, found["members-sit-out"]) == (503, "Skipping rounds: east (no update in round 1).")
     assert found["rounds-abort"].startswith("The last 7 rounds were given up, from round 2 at 2025-06-15 ")
     assert found["rounds-abort"].endswith("to round 8: too few updates came for a seal.")
     assert "ledgerfed_rounds_failed 7.0" in served.client.get("/metrics").text
@@ -60,7 +60,7 @@ def test_names_are_for_readers_and_the_reason_for_the_member_alone(serve) -> Non
     own = {"under_way": {"sits_out": {"round": 5, "why": "1 case was corrected"}}, "unread": "no labs.csv"}
     note(served, turnout=asdict(Turnout(1, {1: Attends.HELD, 2: Attends.HELD})), **own)
     status, found = checks(served.client)
-    assert (status, "sitting out: <b>south, east." in found["too-few-updates"]) == (503, True)
+    assert (status, "skipping rounds: <b>south, east." in found["too-few-updates"]) == (503, True)
     metrics = served.client.get("/metrics").text
     for line in ('member_sits_out{member="east"} 1.0', 'member_sits_out{member="west"} 0.0'):
         assert line in metrics

@@ -104,7 +104,7 @@ def test_the_model_stands_in_the_summed_units_and_nobody_reports_on_it(clinics):
     assert clinics.get("/rounds/1/modalities").status_code == 200
     for resource in ("coefficients", "validation"):
         answer = clinics.get(f"/rounds/1/{resource}")
-        assert (answer.status_code, "shared units" in answer.json()["detail"]) == (404, True)
+        assert (answer.status_code, "standardis" in answer.json()["detail"]) == (404, True)
 
 
 def test_no_page_speaks_of_scores_or_reports(clinics):

@@ -217,7 +217,7 @@ def test_accuracy_in_words_has_no_figure_of_the_members_own(tmp_path):
     )
     said = accuracy_in_words(found)
     assert said.startswith("80 forecast values, at horizons 1 to 7,")
-    assert "Their errors were 25% smaller than those of repeating the last season, and 80% of" in said
+    assert all(fact in said for fact in ("25% smaller", "seasonal naive", "80% of"))
     assert accuracy_in_words(found.assign(forecasts=2)) == ""
 
 

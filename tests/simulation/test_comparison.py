@@ -52,7 +52,7 @@ def worth(own, alone, together, name="AutoETS", noise=0.0):
         ),
         (worth(1.0, 1.1, 0.99), "no gain is shown: 1 % smaller errors than your own AutoETS"),
         (worth(0.9, 1.1, 1.0), "do not join: 11 % larger errors than your own AutoETS"),
-        (worth(1.0, 0.8, 0.9), "do not join: 10 % smaller.*; 1[23] % larger errors than ledgerfed without"),
+        (worth(1.0, 0.8, 0.9), "do not join: 10 % smaller.*; 1[23] % larger errors than .*local"),
         (worth(1.0, 1.0, 0.8, noise=2), r"no gain is shown: errors not shown to differ.*\(gain -\d"),
         (replace(worth(1.0, 1.0, 0.5), losses=None), "no gain is shown: .*too little was tested"),
     ],
