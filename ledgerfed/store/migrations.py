@@ -3,7 +3,8 @@
 All steps run in one transaction, on SQLite too (`Database` begins it, not the driver, which would commit each
 change of the schema by itself): after an error or a kill the database is as it was.
 
-Alembic is imported only when there is something to migrate: that takes a quarter of a second.
+Alembic is imported only when there is something to migrate: that takes a quarter of a second. So a new SQLite
+database, which every study and simulated member has, is made from a dump of the migrations' result.
 """
 
 from __future__ import annotations
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 
 HEAD = "0007"
 """The revision that this program reads and writes."""
+SQLITE_SCHEMA = "sqlite_schema.sql"
+"""That dump, beside the migration scripts; an empty line ends each statement."""
 _VERSION_TABLE = "alembic_version"
 _LOCK = 0x6C667264
 _ADVISORY_LOCK = text("SELECT pg_advisory_xact_lock(:key)")
@@ -41,6 +44,9 @@ def upgrade(database: Database) -> None:
             return
     with database.write(durable=True) as connection:
         _lock(connection)
+        if database.is_sqlite and not inspect(connection).get_table_names():
+            for statement in (scripts_directory() / SQLITE_SCHEMA).read_text("utf-8").split("\n\n"):
+                connection.exec_driver_sql(statement)
         if revision_of(connection) != HEAD:
             from alembic import command
 

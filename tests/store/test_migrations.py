@@ -15,6 +15,7 @@ from alembic.script import ScriptDirectory
 from sqlalchemy import CheckConstraint, Connection, MetaData, Table, inspect, text
 from support.index_contents import content, is_sound
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
+from write_schema import dumped, migrated
 
 from ledgerfed.errors import StoreError
 from ledgerfed.observer import Finality, observe
@@ -59,6 +60,13 @@ def test_the_migrations_make_exactly_the_tables_of_the_code(database: Database) 
     with database.read() as connection:
         context = MigrationContext.configure(connection, opts={"compare_type": True})
         assert compare_metadata(context, metadata) == []
+
+
+def test_a_new_sqlite_database_is_what_the_migrations_make_without_running_them(tmp_path, monkeypatch):
+    expected = migrated()
+    monkeypatch.setattr(command, "upgrade", lambda *_: pytest.fail("run python scripts/write_schema.py"))
+    with open_store(tmp_path) as store:
+        assert dumped(store.database) == expected, "run python scripts/write_schema.py"
 
 
 def test_checks_of_the_code_are_in_the_database(database: Database) -> None:
