@@ -11,10 +11,11 @@ import sqlite3
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-from sqlalchemy import URL, Connection, Engine, Table, create_engine, event, make_url
+from sqlalchemy import URL, Connection, Engine, Insert, Table, create_engine, event, make_url
 from sqlalchemy.exc import ArgumentError, DBAPIError, NoSuchModuleError
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
@@ -81,9 +82,14 @@ class Database:
 
 def insert_new(connection: Connection, table: Table, values: Mapping[str, object]) -> bool:
     """Insert a row unless its key exists; return whether it was inserted."""
-    dialect = import_module(f"sqlalchemy.dialects.{connection.dialect.name}")  # the other is slow to import
-    statement = dialect.insert(table).values(values).on_conflict_do_nothing()
-    return connection.execute(statement.returning(*table.primary_key.columns)).first() is not None
+    return connection.execute(_insert_new(connection.dialect.name, table), dict(values)).first() is not None
+
+
+@cache  # building a statement takes longer than running it
+def _insert_new(dialect_name: str, table: Table) -> Insert:
+    dialect = import_module(f"sqlalchemy.dialects.{dialect_name}")  # the other is slow to import
+    statement: Insert = dialect.insert(table).on_conflict_do_nothing().returning(*table.primary_key.columns)
+    return statement
 
 
 _POSTGRES_READ = {"isolation_level": "REPEATABLE READ", "postgresql_readonly": True}

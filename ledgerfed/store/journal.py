@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from sqlalchemy import ColumnElement, and_, func, select
+from sqlalchemy import ColumnElement, and_, bindparam, func, select
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.protocol.federation import Federation
@@ -46,7 +46,7 @@ class Journal:
         with self._database.write(durable=True) as connection:
             if insert_new(connection, journal, key | {"data": data}):
                 return
-            if connection.execute(select(journal.c.data).where(_where(key))).scalar() != data:
+            if connection.execute(_DATA, key).scalar() != data:
                 raise ConflictError(
                     f"node {index} has written {step} of round {round_number} already, with other bytes; "
                     "it must repeat those bytes, or skip the round"
@@ -54,9 +54,8 @@ class Journal:
 
     def recall(self, federation: Federation, index: int, round_number: int, step: str) -> bytes | None:
         """Return the bytes written for a step, or None."""
-        query = select(journal.c.data).where(_where(_key(federation, index, round_number, step)))
         with self._database.read() as connection:
-            return connection.execute(query).scalar()
+            return connection.execute(_DATA, _key(federation, index, round_number, step)).scalar()
 
     def newest(self, federation: Federation, prefix: str) -> tuple[int, bytes | None]:
         """Return round and bytes of the newest step with this `prefix`, under any index; or 0, None."""
@@ -93,16 +92,14 @@ class Journal:
         with self._database.read() as connection:
             if (number := connection.execute(_LAST_RESTORE).scalar()) is None:
                 return None
-            chain = select(journal.c.data).where(_where(_restore(number, "restored")))
-            return number, connection.execute(chain).scalar_one() == b"\1"
+            return number, connection.execute(_DATA, _restore(number, "restored")).scalar_one() == b"\1"
 
     def awaits_start(self) -> bool:
         """Return whether the journal comes from a backup, and its node has not run since."""
         with self._database.read() as connection:
             if (number := connection.execute(_LAST_RESTORE).scalar()) is None:
                 return False
-            begun = select(journal.c.data).where(_where(_restore(number, "begun anew")))
-            return connection.execute(begun).first() is None
+            return connection.execute(_DATA, _restore(number, "begun anew")).first() is None
 
     def restored(self, round_number: int) -> Restored | None:
         """Return when the journal was last restored, None if it never was.
@@ -117,12 +114,12 @@ class Journal:
         with self._database.write(durable=True) as connection:
             insert_new(connection, journal, key | begun)
             chain, settled = (
-                connection.execute(select(journal.c.data).where(_where(place))).scalar_one()
-                for place in (_restore(number, "restored"), key)
+                connection.execute(_DATA, place).scalar_one() for place in (_restore(number, "restored"), key)
             )
         return Restored(int.from_bytes(settled, "big"), chain == b"\1", number)
 
 
+_DATA = select(journal.c.data).where(*(column == bindparam(column.name) for column in journal.primary_key))
 _LAST_RESTORE = select(func.max(journal.c.round)).where(journal.c.chain_id == 0)
 
 

@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 
-from sqlalchemy import ColumnElement, Select, and_, select, text, update
+from sqlalchemy import ColumnElement, Select, and_, bindparam, select, text, update
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.outbox import OutboxEntry, OutboxState
@@ -17,7 +17,24 @@ from ledgerfed.store.lock import locked
 from ledgerfed.store.tables import outbox
 
 _KEY = ("chain_id", "contract", "round_number", "kind", "sender", "attempt")
-_IN_FLIGHT = (OutboxState.SIGNED, OutboxState.SENT)
+
+
+def _has(*names: str) -> ColumnElement[bool]:
+    """Return the condition that these columns have the values which `_wanted` binds."""
+    return and_(*(outbox.c[name] == bindparam(f"wanted_{name}") for name in names))
+
+
+def _wanted(**values: object) -> dict[str, object]:
+    return {f"wanted_{name}": value for name, value in values.items()}
+
+
+_LATEST = select(outbox).where(_has(*_KEY[:-1])).order_by(outbox.c.attempt.desc()).limit(1)
+_IN_FLIGHT = (
+    select(outbox)
+    .where(_has("chain_id", "sender"), outbox.c.state.in_((OutboxState.SIGNED, OutboxState.SENT)))
+    .order_by(outbox.c.nonce)
+)
+_REPLACE = update(outbox).where(_has(*_KEY, "state"))
 
 
 class Outbox:
@@ -32,8 +49,7 @@ class Outbox:
     ) -> OutboxEntry | None:
         """Return the entry of the highest attempt under this business key, or None."""
         key = zip(_KEY, (chain_id, contract, round_number, kind, sender), strict=False)
-        query = select(outbox).where(*(outbox.c[name] == value for name, value in key))
-        found = self._read(query.order_by(outbox.c.attempt.desc()).limit(1))
+        found = self._read(_LATEST, **dict(key))
         return found[0] if found else None
 
     def add(self, entry: OutboxEntry) -> None:
@@ -44,10 +60,11 @@ class Outbox:
 
     def update(self, entry: OutboxEntry, expected_state: str) -> None:
         """Replace an entry if its state is `expected_state`; ConflictError: it is another."""
-        change = update(outbox).where(_same(entry), outbox.c.state == expected_state).values(asdict(entry))
+        key = _wanted(**{name: getattr(entry, name) for name in _KEY})
         with self._database.write(durable=True) as connection:
-            if connection.execute(change).rowcount != 1:
-                state = connection.execute(select(outbox.c.state).where(_same(entry))).scalar()
+            replaced = connection.execute(_REPLACE, asdict(entry) | key | _wanted(state=expected_state))
+            if replaced.rowcount != 1:
+                state = connection.execute(select(outbox.c.state).where(_has(*_KEY)), key).scalar()
                 raise ConflictError(
                     f"{_named(entry)} is {state or 'not in the outbox'}, expected {expected_state}; "
                     "does another process use the same key?"
@@ -55,8 +72,7 @@ class Outbox:
 
     def in_flight(self, chain_id: int, sender: bytes) -> tuple[OutboxEntry, ...]:
         """Return the entries in state signed or sent of a sender, of all federations, by ascending nonce."""
-        mine = and_(outbox.c.chain_id == chain_id, outbox.c.sender == sender)
-        return self._read(select(outbox).where(mine, outbox.c.state.in_(_IN_FLIGHT)).order_by(outbox.c.nonce))
+        return self._read(_IN_FLIGHT, chain_id=chain_id, sender=sender)
 
     def exclusive(self, chain_id: int, sender: bytes) -> AbstractContextManager[None]:
         """Lock out every other writer of this sender, in any thread or process, without a transaction.
@@ -69,9 +85,10 @@ class Outbox:
             return locked(self._locks / f"{chain_id}-{sender.hex()}.lock")
         return _advisory_lock(self._database, chain_id, sender)
 
-    def _read(self, query: Select[tuple[object, ...]]) -> tuple[OutboxEntry, ...]:
+    def _read(self, query: Select[tuple[object, ...]], **values: object) -> tuple[OutboxEntry, ...]:
         with self._database.read() as connection:
-            return tuple(OutboxEntry(**row) for row in connection.execute(query).mappings())
+            rows = connection.execute(query, _wanted(**values)).mappings()
+            return tuple(OutboxEntry(**row) for row in rows)
 
 
 @contextmanager
@@ -84,10 +101,6 @@ def _advisory_lock(database: Database, chain_id: int, sender: bytes) -> Iterator
             yield
         finally:
             connection.execute(text("SELECT pg_advisory_unlock(:key)"), key)
-
-
-def _same(entry: OutboxEntry) -> ColumnElement[bool]:
-    return and_(*(outbox.c[name] == getattr(entry, name) for name in _KEY))
 
 
 def _named(entry: OutboxEntry) -> str:
