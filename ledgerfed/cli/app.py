@@ -6,6 +6,7 @@ import io
 import os
 import sys
 from collections.abc import Sequence
+from copy import copy
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -20,7 +21,7 @@ from ledgerfed.cli.config import config_app, owner_app
 from ledgerfed.cli.demo import demo
 from ledgerfed.cli.evaluate import evaluate
 from ledgerfed.cli.forecast import accuracy, forecast
-from ledgerfed.cli.help_layout import lay_out
+from ledgerfed.cli.help_layout import lay_out, name_of
 from ledgerfed.cli.init import init
 from ledgerfed.cli.invite import invite
 from ledgerfed.cli.join import join
@@ -169,8 +170,9 @@ def run(arguments: Sequence[str] | None = None) -> int:
     """Run the command line and return the exit code; an error is one line on stderr."""
     _write_anywhere()
     try:
+        program = get_command(_narrowed(sys.argv[1:] if arguments is None else arguments))
         with plain_warnings():
-            code = get_command(app).main(args=arguments, prog_name="ledgerfed", standalone_mode=False)
+            code = program.main(args=arguments, prog_name="ledgerfed", standalone_mode=False)
     except _TyperError as error:
         what = error.format_message()
         if what.startswith("Usage:"):  # the whole help, since no command was named
@@ -189,6 +191,17 @@ def run(arguments: Sequence[str] | None = None) -> int:
     if code == INTERRUPTED:  # typer makes this code of a Ctrl-C, and says nothing
         return _fail("interrupted; the same command goes on where it stopped", INTERRUPTED)
     return int(code or 0)
+
+
+def _narrowed(arguments: Sequence[str]) -> typer.Typer:
+    """Return the program with only the command that `arguments` begin with; all of it if they name none.
+
+    typer reads the signature of every command that it is given, which takes longer than many commands run.
+    """
+    first, part = next(iter(arguments), None), copy(app)
+    part.registered_commands = [one for one in app.registered_commands if name_of(one) == first]
+    part.registered_groups = [one for one in app.registered_groups if one.name == first]
+    return part if part.registered_commands or part.registered_groups else app
 
 
 def _write_anywhere() -> None:

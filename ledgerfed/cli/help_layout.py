@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import typer
 from typer.core import TyperCommand, TyperGroup
+from typer.models import CommandInfo
 
 from ledgerfed.cli.examples import Example, description_in, examples_in
 
@@ -79,6 +80,11 @@ class _Program(_Group):
 
     def _examples(self) -> list[Example]:
         return examples_in(self.help)
+
+
+def name_of(command: CommandInfo) -> str:
+    """Return the word that calls a registered command."""
+    return command.name or str(getattr(command.callback, "__name__", ""))
 
 
 def summary_of(command: Any) -> str:

@@ -16,6 +16,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
+from ledgerfed.cli.help_layout import name_of
 from ledgerfed.cli.options import DEFAULT_NODE
 from ledgerfed.cli.output import about_study
 from ledgerfed.commands.signature import with_parameters
@@ -44,7 +45,7 @@ def _commands(app: typer.Typer, above: tuple[str, ...]) -> Iterator[tuple[tuple[
     if app.registered_callback is not None:
         yield above, app.registered_callback
     for command in app.registered_commands:
-        yield (*above, command.name or str(getattr(command.callback, "__name__", ""))), command
+        yield (*above, name_of(command)), command
     for group in app.registered_groups:
         assert group.typer_instance is not None
         yield from _commands(group.typer_instance, (*above, str(group.name)))
