@@ -5,7 +5,7 @@ Only what leaves nothing behind is watched. A transaction in a block runs to its
 
 from __future__ import annotations
 
-from time import thread_time
+from time import monotonic, thread_time
 from typing import Any
 
 from eth.vm import opcode_values
@@ -32,7 +32,10 @@ class _Watched:
         self._inner = inner
 
     def __call__(self, computation: Any) -> None:
-        check_deadline(computation.deadline)
+        # The CPU clock costs a system call, and cannot run ahead of the wall clock, which costs none.
+        if (now := monotonic()) >= computation.next_check:
+            check_deadline(computation.deadline)
+            computation.next_check = now + computation.deadline - thread_time()
         self._inner(computation=computation)
 
 
@@ -51,4 +54,5 @@ def check_deadline(deadline: float) -> None:
 
 def stopped_at(deadline: float) -> Any:
     """A computation class that raises `LimitExceededError` when it runs beyond `deadline`."""
-    return type("WatchedComputation", (_Computation,), {"deadline": deadline, "opcodes": _OPCODES})
+    members = {"deadline": deadline, "next_check": monotonic(), "opcodes": _OPCODES}
+    return type("WatchedComputation", (_Computation,), members)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 from dataclasses import dataclass, field
+from functools import cache
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -105,6 +106,11 @@ def _derived(seed: int, index: int) -> bytes:
     return word(int.from_bytes(digest, "big") % (_GROUP_ORDER - 1) + 1)
 
 
+@cache
+def _usual_demo_keys() -> frozenset[bytes]:
+    return frozenset(_derived(seed, index) for seed in range(_USUAL_SEEDS) for index in range(_USUAL_NODES))
+
+
 def signer_of(private_key: bytes) -> LocalSigner:
     """Return the signer of a given private key; a publicly known key works on development chains only.
 
@@ -112,8 +118,7 @@ def signer_of(private_key: bytes) -> LocalSigner:
         InvalidValueError: the bytes are no private key.
     """
     signer = LocalSigner(private_key)
-    usual = (_derived(seed, index) for seed in range(_USUAL_SEEDS) for index in range(_USUAL_NODES))
-    is_public = signer.address in _PUBLISHED or private_key in usual
+    is_public = signer.address in _PUBLISHED or private_key in _usual_demo_keys()
     return DemoSigner(private_key) if is_public else signer
 
 
