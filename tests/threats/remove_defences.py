@@ -27,7 +27,8 @@ PARTS = (
     "studies",
     "tests",
 )
-LEFT_OUT = shutil.ignore_patterns("node_modules", "__pycache__")
+LEFT_OUT = shutil.ignore_patterns("node_modules")
+"""Compiled modules are copied, with the times of their sources: Python compiles only the changed one."""
 
 
 def survivors(removal: Removal) -> list[str]:
