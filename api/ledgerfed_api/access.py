@@ -20,6 +20,7 @@ from ledgerfed_api.readers import EVERYTHING, ReaderScope, scope_of
 
 STUDY_PREFIX: Final = "/studies/"
 OUT_OF_SCOPE: Final = "this key is for other studies; /v1/studies lists them, with their links"
+_OWN_ACCOUNT = "ledgerfed.own_account"
 _LOCAL_NAMES = ("localhost", "127.0.0.1", "[::1]")
 _FROM_ELSEWHERE = frozenset({"forwarded", "x-forwarded-for", "x-real-ip", "via"})
 """What proxies add to a request."""
@@ -123,4 +124,6 @@ def is_at_home(request: Request) -> bool:
             return False
     except ValueError:  # a test client, or a socket without an address
         return False
-    return server is None or not is_somebody_else(client.port, server[1])
+    if _OWN_ACCOUNT not in request.scope:  # a page asks several times, and Linux lists all connections for it
+        request.scope[_OWN_ACCOUNT] = server is None or not is_somebody_else(client.port, server[1])
+    return bool(request.scope[_OWN_ACCOUNT])
