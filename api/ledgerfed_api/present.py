@@ -182,6 +182,7 @@ def score_fields(verdict: Verdict | None) -> dict[str, Any]:
         "score": score,
         "heard": heard,
         "score_value": None if score is None else score / ONE,
+        "score_scaled": None if score is None else (score + ONE) / (2 * ONE),
         "heard_values": [one / ONE for one in heard],
     }
 

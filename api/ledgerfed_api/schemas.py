@@ -26,6 +26,7 @@ Phase = Literal["GENESIS", "OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED", "
 Task = Literal["forecast", "risk", "network", "statistics"]
 Mode = Literal["open", "secure-sum"]
 Verdict = Literal["admitted", "rejected", "missing", "not-drawn"]
+_SCALED = "`score` on a scale from 0 to 1; below 0.5, the update does harm"
 _VERDICT = (
     "rejected: it failed a check, or a fault is proven; missing: no update came, or too few of its shares, "
     "as after a crash; not-drawn: no update was due"
@@ -484,6 +485,7 @@ class Update(Schema):
         description="`score` as a number up to 1; below 0, the update does harm"
     )
     heard_values: list[Score] = Field(description="`heard` as such numbers")
+    score_scaled: Share | None = Field(description=_SCALED)
     weight_value: float = Field(description="`weight` as a real number")
     measures: dict[str, int] = Field(
         description="The integers that the gates looked at", examples=[{"distance": 1734}]
@@ -784,6 +786,7 @@ class ReputationProof(Schema):
     heard: list[int] = Field(description="The scores that it is the lower median of")
     score_value: Score | None = Field(description="`score` as a number from -1 to 1")
     heard_values: list[Score] = Field(description="`heard` as such numbers")
+    score_scaled: Share | None = Field(description=_SCALED)
     result: Hash = Field(description="Binds score and heard; EMPTY without a score")
     leaf: Hash
     depth: int

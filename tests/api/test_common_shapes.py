@@ -90,6 +90,7 @@ def test_scores_weights_and_reputations_come_as_real_numbers_too(served) -> None
     assert {one["score"] is None for one in updates} == {True, False}
     for one in (*updates, proof):
         assert (one["score_value"], one["heard_values"]) == (real(one["score"]), [*map(real, one["heard"])])
+        assert one["score_scaled"] == (None if one["score"] is None else 0.5 + one["score"] / 131072)
     assert [one["weight_value"] for one in updates] == [real(one["weight"]) for one in updates]
     vector = served.get("/rounds/4/scores").json()["items"][0]
     assert vector["score_values"] == [*map(real, vector["scores"])]
