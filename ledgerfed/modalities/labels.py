@@ -23,6 +23,8 @@ _NAMED: Final = 5
 
 def label(value: object) -> str:
     """Return a cell as text, without surrounding spaces, and a whole number without decimals."""
+    if type(value) is int:  # most ids
+        return str(value)
     if isinstance(value, bytes):
         value = value.decode(errors="backslashreplace")
     if isinstance(value, float | np.floating | Decimal) and float(value).is_integer():

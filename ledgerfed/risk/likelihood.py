@@ -8,6 +8,7 @@ the features, then an intercept for each interval after the first, then those of
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import cache
 from typing import Final
 
 import numpy as np
@@ -145,7 +146,9 @@ def risk_of(log_odds: Floats) -> Floats:
     return np.asarray(-np.expm1(-np.logaddexp(0, log_odds).sum(1)))
 
 
+@cache
 def _coding(intervals: int) -> Floats:
     coding = np.eye(intervals, k=-1)
     coding[:, -1] = 1
+    coding.flags.writeable = False
     return coding
