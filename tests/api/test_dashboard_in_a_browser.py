@@ -125,7 +125,7 @@ def test_hover_and_arrow_keys_name_a_forecast_with_its_intervals(site, browser):
     browser.get(site.url + "/forecasts")
     plot = find(browser, "#series .u-over")
     ActionChains(browser).move_to_element_with_offset(plot, plot.size["width"] // 2 - 2, 0).perform()
-    said = ["2026-04-03", "local: 1,780", "forecast: 1,710", "80 %: 1,610 to 1,810", "95 %: 1,520 to 1,900"]
+    said = ["2026-04-03", "local: 1,780", "federated: 1,710", "80 %: 1,610 to 1,810", "95 %: 1,520 to 1,900"]
     assert until(lambda: text(browser, "#series .tip")).splitlines() == said
     find(browser, "#series .area").send_keys(Keys.LEFT * 7)
     assert text(browser, "#series .tip").splitlines() == ["2026-03-27", "observed: 1,609"]
