@@ -22,6 +22,8 @@ WITH_TORCH := LEDGERFED_FLOWER_PYTHON=$(abspath $(FLOWER)/bin/python) $(TORCH)/b
 # Three workers for two cores, since one often waits for a server; a file's tests stay together, since they
 # share chains and databases.
 PYTEST := $(BIN)/pytest -n 3 --dist loadfile --no-loadscope-reorder --durations 10 --durations-min 1
+# The long runs write to a disk, as nodes do; the others use memory (tests/support/memory_files.py).
+ON_DISK := TMPDIR=$(or $(TMPDIR),/tmp)
 UV := $(VENV)/uv/bin/uv
 # For every system, and Python from 3.11 on; test-lowest asks for its own only.
 SYSTEMS ?= --universal --python-version 3.11
@@ -55,8 +57,8 @@ test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)
 
 test-all: system-programs lint analyse docs $(CLIENTS) $(BROWSER) $(API_CLIENTS)
-	$(PYTEST) -m "not torch" --hypothesis-profile "more examples" --ignore $(KILLS)
-	$(BIN)/pytest -s -m slow $(KILLS)
+	$(ON_DISK) $(PYTEST) -m "not torch" --hypothesis-profile "more examples" --ignore $(KILLS)
+	$(ON_DISK) $(BIN)/pytest -s -m slow $(KILLS)
 
 # conda-forge has no squid, so these come from the system's packages.
 system-programs:
@@ -70,7 +72,7 @@ test-timm: $(VENV)/timm/installed
 
 # The tests that need PyTorch or Flower. `make bench-network BENCH=distillation` runs one of their benchmarks.
 test-torch: $(TORCH)/installed-torch $(FLOWER)/installed
-	$(WITH_TORCH) -m pytest -m torch --durations 10
+	$(ON_DISK) $(WITH_TORCH) -m pytest -m torch --durations 10
 
 bench-network: $(TORCH)/installed-torch $(FLOWER)/installed
 	@$(WITH_TORCH) benchmarks/network_$(or $(BENCH),accuracy).py $(ARGS)

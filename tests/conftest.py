@@ -35,7 +35,7 @@ from support.waiting import PATIENCE, until
 
 from ledgerfed.store import Store, open_store
 
-pytest_plugins = ["support.process_guard"]
+pytest_plugins = ["support.memory_files", "support.process_guard"]
 
 # Every run draws the same examples, and takes the time that it needs: others use the machine too.
 settings.register_profile(
@@ -207,7 +207,7 @@ def database_url(request: pytest.FixtureRequest, tmp_path: Path) -> str:
 
 @pytest.fixture(scope="session")
 def empty_store(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A store without content on SQLite, to be copied: its migrations take longer than most tests."""
+    """A store without content on SQLite, to be copied."""
     return made_once(tmp_path_factory, "empty-store", lambda directory: open_store(directory).close())
 
 

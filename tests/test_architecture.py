@@ -143,6 +143,7 @@ def test_only_the_solver_that_proves_them_takes_proposals_of_floats():
     takers = {
         path.relative_to(ROOT / "ledgerfed").as_posix()
         for path in (ROOT / "ledgerfed").rglob("*.py")
+        if "proposal" in path.read_text("utf-8")
         if any(
             "aggregation.proposal" in m
             for n in ast.walk(ast.parse(path.read_text("utf-8")))

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import httpx
 import pytest
 from support.api_server import online
+from support.plain_http import NO_AUTHORITIES
 from support.waiting import PATIENCE
 
 pytestmark = pytest.mark.integration
@@ -21,7 +22,7 @@ def url(served) -> Iterator[str]:
 
 
 def test_the_walk_from_the_list_of_federations_to_a_verdict(url: str) -> None:
-    with httpx.Client(base_url=url, timeout=PATIENCE) as client:
+    with httpx.Client(base_url=url, timeout=PATIENCE, verify=NO_AUTHORITIES) as client:
         federation = client.get("/v1/federations").json()["items"][0]["id"]
         base = f"/v1/federations/{federation}"
         newest = client.get(f"{base}/rounds", params={"phase": "CERTIFIED", "limit": 1}).json()["items"][0]
@@ -39,7 +40,7 @@ def test_readers_and_the_indexer_do_not_disturb_one_another(serve) -> None:
     stop = threading.Event()
 
     def read(path: str) -> set[int]:
-        with httpx.Client(base_url=url, timeout=PATIENCE) as client:
+        with httpx.Client(base_url=url, timeout=PATIENCE, verify=NO_AUTHORITIES) as client:
             found = set()
             while not stop.is_set():
                 found.add(client.get(served.path + path).status_code)
@@ -59,7 +60,9 @@ def test_readers_and_the_indexer_do_not_disturb_one_another(serve) -> None:
         finally:
             stop.set()
         assert [reader.result() for reader in readers] == [{200}] * 4
-        last = httpx.get(f"{url}{served.path}/rounds/finalized", timeout=PATIENCE).json()
+        last = httpx.get(
+            f"{url}{served.path}/rounds/finalized", timeout=PATIENCE, verify=NO_AUTHORITIES
+        ).json()
     assert last["round"]["number"] == 10
 
 
@@ -70,4 +73,4 @@ def test_a_path_that_leaves_the_resources_is_refused(url: str) -> None:
         "//",
         "/v1/federations/",
     ):
-        assert httpx.get(url + path, timeout=PATIENCE).status_code in (404, 422)
+        assert httpx.get(url + path, timeout=PATIENCE, verify=NO_AUTHORITIES).status_code in (404, 422)

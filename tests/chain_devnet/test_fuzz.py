@@ -18,6 +18,7 @@ from eth_account import Account
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from support import rpc_schema as schema
+from support.plain_http import NO_AUTHORITIES
 from support.waiting import PATIENCE
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
@@ -371,7 +372,7 @@ HOSTILE: dict[str, bytes] = {
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_bodies_are_answered_soon(server: DevnetServer, name: str) -> None:
     before = time.process_time()  # the server is a thread of this process
-    reply = httpx.post(server.url, content=HOSTILE[name], timeout=PATIENCE)
+    reply = httpx.post(server.url, content=HOSTILE[name], timeout=PATIENCE, verify=NO_AUTHORITIES)
     assert time.process_time() - before < 20
     assert reply.status_code == 200
     assert sound(reply.content)
@@ -405,7 +406,7 @@ def test_a_body_that_is_too_large_or_ends_early_or_lies_about_its_length_harms_n
 @settings(max_examples=25, suppress_health_check=EXAMPLES_SHARE_A_CHAIN)
 @given(bodies=st.lists(st.one_of(st.binary(max_size=60), values, mutated_calls()), min_size=1, max_size=5))
 def test_http_answers_anything(server: DevnetServer, bodies: list[Any]) -> None:
-    with httpx.Client(base_url=server.url, timeout=PATIENCE) as client:
+    with httpx.Client(base_url=server.url, timeout=PATIENCE, verify=NO_AUTHORITIES) as client:
         for body in bodies:
             reply = client.post("/", content=encoded(body))
             assert reply.status_code in (200, 204)
@@ -476,4 +477,7 @@ def encoded(body: Any) -> bytes:
 
 
 def alive(server: DevnetServer) -> bool:
-    return bool(httpx.post(server.url, json=CALL, timeout=PATIENCE).json()["result"] == "0x7a69")
+    return bool(
+        httpx.post(server.url, json=CALL, timeout=PATIENCE, verify=NO_AUTHORITIES).json()["result"]
+        == "0x7a69"
+    )

@@ -13,6 +13,7 @@ import pytest
 from eth_account import Account
 from eth_utils import to_checksum_address
 from support import rpc_schema as schema
+from support.plain_http import NO_AUTHORITIES
 from support.waiting import PATIENCE
 from websockets.asyncio.client import connect
 
@@ -41,7 +42,7 @@ class Populated:
 
     def ask(self, method: str, *params: Any) -> Any:
         request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": list(params)}
-        return httpx.post(self.server.url, json=request, timeout=PATIENCE).json()
+        return httpx.post(self.server.url, json=request, timeout=PATIENCE, verify=NO_AUTHORITIES).json()
 
     def result(self, method: str, *params: Any) -> Any:
         answer = self.ask(method, *params)

@@ -125,16 +125,16 @@ def test_a_report_comes_with_the_archive_that_proves_it(demonstration: Demonstra
     assert (tmp_path / "r.pdf").read_bytes().startswith(b"%PDF")
     assert (tmp_path / "r.pdf.zip").read_bytes() == Path(document["bundle"]).read_bytes()
     program, *check = ended.document["check"].split()
-    checked = ledgerfed(*check, "--json")
+    checked = called(*check, "--json")
     assert (program, checked.document["trusted"]) == ("ledgerfed", True)
-    table = ledgerfed(*check, "--report", str(tmp_path / "events.csv"), "--names", "North,South")
+    table = called(*check, "--report", str(tmp_path / "events.csv"), "--names", "North,South")
     assert table.code == 0, table.err
     events = (tmp_path / "events.csv").read_text("utf-8").splitlines()
     assert events[0] == "time_utc,round,event,member,kind,block,transaction"
     assert ",North was let in.,North,MemberRegistered," in events[1]
-    signed = ledgerfed("audit", "report", "--dir", str(directory), "-o", str(tmp_path / "m.intoto.jsonl"))
+    signed = called("audit", "report", "--dir", str(directory), "-o", str(tmp_path / "m.intoto.jsonl"))
     assert (signed.code, "no node has been started" in signed.err) == (4, True), "only members have a key"
-    refused = ledgerfed("audit", "report", "--dir", str(directory), "-o", str(tmp_path / "new.txt"))
+    refused = called("audit", "report", "--dir", str(directory), "-o", str(tmp_path / "new.txt"))
     assert refused.code != 0
     assert "end in .html or .pdf" in refused.err
     assert not (tmp_path / "new.txt.zip").exists()
@@ -181,7 +181,7 @@ def test_a_report_from_a_chain_that_proves_nothing_says_so(
     assert "does not answer eth_getProof" in ended.err
     assert "its chain does not prove it" in report.read_text("utf-8")
     check = next(line for line in ended.out.splitlines() if "audit verify" in line).split()
-    assert ledgerfed(*check[1:], "--json").document["trusted"] is True
+    assert called(*check[1:], "--json").document["trusted"] is True
 
 
 @pytest.mark.slow

@@ -118,14 +118,6 @@ def devnet(shared_devnet: DevnetServer) -> Iterator[DevnetServer]:
     assert rpc.call("evm_revert", beginning)
 
 
-@pytest.fixture(scope="session")
-def empty_store(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A store without content, to be copied: migrations take longer than a round."""
-    directory = tmp_path_factory.mktemp("empty") / "store"
-    open_store(directory).close()
-    return directory
-
-
 @dataclass
 class World:
     """One federation: its chain, its stores on disk, its network, and the agents that live now."""

@@ -9,6 +9,7 @@ from pathlib import Path
 import httpx
 import pytest
 from support.index_contents import indexed, is_sound, taken_back, waiting
+from support.plain_http import NO_AUTHORITIES
 from support.simulated_federation import SimulatedFederation
 from support.waiting import PATIENCE
 
@@ -44,7 +45,7 @@ class Scene:
 
     def rpc(self, method: str, *params: object):
         request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
-        return httpx.post(self.url, json=request, timeout=PATIENCE).json()["result"]
+        return httpx.post(self.url, json=request, timeout=PATIENCE, verify=NO_AUTHORITIES).json()["result"]
 
     def relayer(self) -> DemoSigner:
         return next(node for node in NODES if node.address == self.gateway.relayer())

@@ -23,6 +23,13 @@ def unpacked(release, name, place):
 
 
 @cache
+def demo_bundle(release):
+    """Return the bundle that a release's demonstration exported."""
+    with tarfile.open(STORED / release / "demo.tar.xz") as archive:
+        return archive.extractfile(f"{archive.getnames()[0]}/bundles/round-0003.zip").read()
+
+
+@cache
 def histories(release):
     """Return a release's bundles (`.zip`), and the rounds that it reported of each (`.json`), by name."""
     with tarfile.open(STORED / release / "histories.tar.xz") as archive:

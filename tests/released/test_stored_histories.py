@@ -5,7 +5,7 @@ import random
 from dataclasses import replace
 
 import pytest
-from released.archives import RELEASES, files_of, histories, history_file, repacked, unpacked
+from released.archives import RELEASES, demo_bundle, files_of, histories, history_file, repacked
 from support.node_processes import called
 from support.second_verifier import second_verifier
 
@@ -65,7 +65,9 @@ CODE_HASH = steps.contract_code_hash
 
 @pytest.fixture(params=RELEASES)
 def bundle(request, tmp_path):
-    return unpacked(request.param, "demo", tmp_path) / "bundles" / "round-0003.zip"
+    path = tmp_path / "round-0003.zip"
+    path.write_bytes(demo_bundle(request.param))
+    return path
 
 
 def test_the_demonstrations_bundle_verifies_without_a_flag(bundle):

@@ -9,6 +9,7 @@ import polars as pl
 import pytest
 from support.command_line import ledgerfed
 from support.daily_series import NAMES, daily
+from support.node_processes import called
 
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
@@ -173,7 +174,7 @@ def test_rounds_on_a_real_chain_agree_on_the_same_model_and_leave_a_workspace(tm
     dry = lf.simulate(df, **options)
     assert real.model == dry.model
     pd.testing.assert_frame_equal(real.refused, dry.refused)
-    exported = ledgerfed("audit", "export", "--dir", str(tmp_path / "workspace"), "--json")
+    exported = called("audit", "export", "--dir", str(tmp_path / "workspace"), "--json")
     assert exported.document["rounds"] == 1
     with pytest.raises(ConfigurationError, match="is not empty; choose another directory"):
         lf.simulate(df, workspace=tmp_path / "workspace", **options)

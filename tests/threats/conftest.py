@@ -8,14 +8,13 @@ import pytest
 from consensus.conftest import Scene, disguised, make_scene, scene, scene_of, small, theta_model, trained
 from deployed_ledger import deploy
 from local_evm import LocalEvm
-from node.conftest import devnet, empty_store, new_world, series, shared_devnet, world
+from node.conftest import devnet, new_world, series, shared_devnet, world
 from played_rounds import Play
 
 __all__ = [
     "Scene",
     "devnet",
     "disguised",
-    "empty_store",
     "make_scene",
     "new_world",
     "scene",
