@@ -50,13 +50,13 @@ def averaged(paths: Sequence[Floats], weights: Floats, values: Floats) -> Floats
     """
     if len(paths) == 1:
         return paths[0]
-    forecasts = np.array(paths)
-    made = ~np.isnan(forecasts)
-    counts = np.maximum(weights, _LEAST)[:, :, None] * made * reliability(paths, values)
-    total = counts.sum(axis=0)
-    return np.asarray(
-        (counts * np.where(made, forecasts, 0.0)).sum(axis=0) / np.where(total > 0, total, np.nan)
-    )
+    summed, total = np.zeros((2, *paths[0].shape))
+    for path, weight, reliable in zip(paths, weights, reliability(paths, values), strict=True):
+        made = ~np.isnan(path)
+        counts = np.maximum(weight, _LEAST)[:, None] * made * reliable
+        summed += counts * np.where(made, path, 0.0)
+        total += counts
+    return np.asarray(summed / np.where(total > 0, total, np.nan))
 
 
 def add(ensemble: Ensemble, name: str, forecast: ModelForecast) -> Ensemble:

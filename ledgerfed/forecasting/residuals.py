@@ -62,16 +62,17 @@ def reliability(models: Sequence[Floats], values: Floats) -> Floats:
     1 for a model that does about as well as the best, and less for one that fails. Entry [m, h - 1, t] is for
     the forecast of row t that was made h rows before, and follows from errors up to h rows ahead.
     """
-    squared = (values - np.array(models)) ** 2
-    squared[:, np.isnan(squared).any(axis=0)] = 0.0
-    failures = _fading(np.cumsum(squared, axis=1), _FAILURES_STAY)
-    best = failures.min(axis=0)
-    counts = np.minimum(1, _TOLERATED * best / np.where(failures > best, failures, 1))
-    counts[failures <= best] = 1.0
-    found = np.ones_like(counts)
-    for ahead in range(1, counts.shape[1] + 1):
-        found[:, ahead - 1, ahead:] = counts[:, ahead - 1, :-ahead]
-    return np.asarray(found)
+    found = np.array(models, dtype=np.float64)  # changed in place: at long horizons it has hundreds of MB
+    found -= values
+    found[:, np.isnan(found).any(axis=0)] = 0.0
+    for errors in found:
+        errors[:] = _fading(np.cumsum(errors**2, axis=0), _FAILURES_STAY)
+    for ahead, failures in enumerate(found.swapaxes(0, 1), start=1):
+        best = failures.min(axis=0)
+        counts = np.minimum(1, _TOLERATED * best / np.where(failures > best, failures, 1))
+        counts[failures <= best] = 1.0
+        found[:, ahead - 1, :ahead], found[:, ahead - 1, ahead:] = 1.0, counts[:, :-ahead]
+    return found
 
 
 def _fading(values: Floats, stays: float) -> Floats:
