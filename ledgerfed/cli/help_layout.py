@@ -11,7 +11,6 @@ from typing import Any, Final
 
 import typer
 from typer.core import TyperCommand, TyperGroup
-from typer.models import CommandInfo
 
 from ledgerfed.cli.examples import Example, description_in, examples_in
 
@@ -82,7 +81,7 @@ class _Program(_Group):
         return examples_in(self.help)
 
 
-def name_of(command: CommandInfo) -> str:
+def name_of(command: Any) -> str:
     """Return the word that calls a registered command."""
     return command.name or str(getattr(command.callback, "__name__", ""))
 
