@@ -24,6 +24,7 @@ WITH_TORCH := LEDGERFED_FLOWER_PYTHON=$(abspath $(FLOWER)/bin/python) $(TORCH)/b
 PYTEST := $(BIN)/pytest -n 3 --dist loadfile --no-loadscope-reorder --durations 10 --durations-min 1
 # The long runs write to a disk, as nodes do; the others use memory (tests/support/memory_files.py).
 ON_DISK := TMPDIR=$(or $(TMPDIR),/tmp)
+MYPY := $(BIN)/mypy
 UV := $(VENV)/uv/bin/uv
 # For every system, and Python from 3.11 on; test-lowest asks for its own only.
 SYSTEMS ?= --universal --python-version 3.11
@@ -48,10 +49,9 @@ demo: $(VENV)/installed
 check: lint
 	$(PYTEST) -n 2 -m "not slow and not integration"
 
-# Each of the checks before the suite uses one core.
+# mypy runs beside the suite, on the CPU that tests leave while they wait for servers.
 test:
-	$(MAKE) --jobs 2 lint docs $(CLIENTS) analyse
-	$(MAKE) test-installed
+	$(MAKE) --jobs 2 test-installed docs analyse lint MYPY="nice $(MYPY) --num-workers 0"
 
 test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)
@@ -171,7 +171,7 @@ lint: $(VENV)/installed-test
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/lint-imports
-	$(BIN)/mypy
+	$(MYPY)
 
 # Python environments
 
@@ -191,8 +191,8 @@ $(VENV)/installed-test: $(LOCKS)/test.txt $(VENV)/installed
 	@touch $@
 
 $(VENV)/analyser/installed $(API_CLIENTS) $(DOCS): $(VENV)/%/installed: $(LOCKS)/%.txt | $(VENV)/ready
-	$(PYTHON) -m venv $(@D)
-	$(subst $(BIN),$(@D)/bin,$(LOCKED)) $<
+	$(PYTHON) -m venv --without-pip $(@D)
+	$(subst -m pip,-m pip --python $(@D)/bin/python,$(LOCKED)) $<
 	@touch $@
 
 # byzfl without its dependencies: its aggregators need torch, numpy and scipy, the rest is for its training

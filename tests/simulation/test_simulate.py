@@ -7,7 +7,6 @@ import numpy as np
 import pandas as pd
 import polars as pl
 import pytest
-from support.command_line import ledgerfed
 from support.daily_series import NAMES, daily
 from support.node_processes import called
 
@@ -39,7 +38,7 @@ def test_a_single_series_is_forecast_alone_and_the_reason_is_said(tmp_path):
     one = daily(200, ("east",)).rename(columns={"ds": "day", "y": "riders"}).drop(columns="unique_id")
     one["holiday"] = 0
     one.to_csv(tmp_path / "east.csv", index=False)
-    done = ledgerfed("simulate", str(tmp_path / "east.csv"), "--json")
+    done = called("simulate", str(tmp_path / "east.csv"), "--json")
     assert done.code == 0, done.err
     assert set(done.document["forecasts"]["series"]) == {"east"}
     assert (
