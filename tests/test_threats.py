@@ -48,10 +48,10 @@ def test_the_pages_list_the_threats_and_tests_that_are_there(found, page):
     assert page.read_text("utf-8") == written(KNOWN, found)[page], "run python tests/threats/catalogue.py"
 
 
-@pytest.mark.parametrize("threat", KNOWN[: len(NAMES)], ids=NAMES)
+@pytest.mark.parametrize("threat", KNOWN, ids=NAMES + FURTHER)
 def test_a_defence_that_the_page_takes_away_is_there_and_its_tests_are_marked(found, threat):
     places = {f"tests/{test.path}::{test.test}": test.threats for test in found}
-    assert threat.removals
+    assert threat.removals or threat.name in FURTHER
     for removal in threat.removals:
         source = (ROOT / removal.file).read_text(encoding="utf-8")
         assert source.count(removal.text) == 1, f"{removal.file} does not hold {removal.text!r} once"
