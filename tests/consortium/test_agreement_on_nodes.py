@@ -1,5 +1,6 @@
 """Real nodes found a consortium without a study, and agree on one."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,11 @@ from ledgerfed.store.chain_place import remembered_chain
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"
+
+
+def without_urls(file):
+    """Each node adds to its file where the others listen, whenever it learns that."""
+    return replace(file, members=tuple(replace(peer, url=None) for peer in file.members))
 
 
 def test_a_partner_proposes_and_those_who_approve_get_a_contract_that_owns_itself(tmp_path):
@@ -32,7 +38,7 @@ def test_a_partner_proposes_and_those_who_approve_get_a_contract_that_owns_itsel
         assert sites.hear("coast", "study started", "visits")["members"] == ["south", "north", "east", "west"]
         folders = [sites.record(name, "visits").folder for name in consortium.NAMES]
         until(lambda: all(map(founded, folders)), lambda: sites.nodes["west"].last_words())
-        (file,) = {founded(folder) for folder in folders}
+        (file,) = {without_urls(founded(folder)) for folder in folders}
         study = file.federation
         ledger = LedgerGateway.connect(remembered_chain(folders[0]), study.contract, chain_id=study.chain_id)
         assert ledger.owner() == study.contract
