@@ -35,7 +35,7 @@ from support.waiting import PATIENCE, until
 
 from ledgerfed.store import Store, open_store
 
-pytest_plugins = ["support.memory_files", "support.process_guard"]
+pytest_plugins = ["support.memory_files", "support.process_guard", "support.run_record"]
 
 # Every run draws the same examples, and takes the time that it needs: others use the machine too.
 settings.register_profile(

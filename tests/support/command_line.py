@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from support.preloaded import FRESH_PROGRAM, MAIN, PROGRAM
 from support.processes import finished
 from support.waiting import PATIENCE
 
-MAIN = "from ledgerfed.cli import main; main()"
-PROGRAM = (sys.executable, "-c", MAIN)
+__all__ = ["FRESH_PROGRAM", "MAIN", "PROGRAM", "Ended", "commands_of", "ledgerfed", "run_in_shell"]
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ from contextlib import suppress
 import psutil
 import pytest
 
+from support import preloaded
 from support.processes import has_ended, kill_trees
 from support.waiting import until
 
@@ -36,6 +37,7 @@ def pytest_configure(config: pytest.Config) -> None:
         arguments = map(ctypes.c_ulong, (1, 0, 0, 0))
         if ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_CHILD_SUBREAPER, *arguments):
             raise OSError(ctypes.get_errno(), "pytest cannot adopt the orphans of its tests")
+        preloaded.begin()
     # After `exec pytest`, it has the children of the program before it.
     config.stash[_INHERITED] = set(psutil.Process().children(recursive=True))
 
@@ -67,6 +69,7 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
     """End what an interrupted run or a crashed worker has left; such a run has failed already."""
+    preloaded.end()
     if left := _end_leftovers(config.stash[_INHERITED], 0):
         sys.stderr.write(f"the tests left running, and they are killed now:\n{left}\n")
 
@@ -88,6 +91,8 @@ def _running_children(spared: Collection[psutil.Process]) -> dict[psutil.Process
         with suppress(psutil.NoSuchProcess, ChildProcessError):
             if has_ended(child):
                 os.waitpid(child.pid, os.WNOHANG)
+            elif preloaded.is_preloaded(child.pid):
+                continue
             elif not _ENDS_WITH_PYTHON.search(command := " ".join(child.cmdline())):
                 found[child] = command
     return found

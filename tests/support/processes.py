@@ -9,13 +9,14 @@ from typing import Any
 
 import psutil
 
+from support.preloaded import popen
 from support.waiting import PATIENCE, until
 
 
 @contextmanager
 def started(command: Sequence[Any], **options: Any) -> Iterator[subprocess.Popen]:
     """Yield a process with the `options` of `Popen`; what is left of it afterwards is killed."""
-    with subprocess.Popen(command, **options) as process:
+    with popen(command, **options) as process:
         try:
             yield process
         finally:
