@@ -52,7 +52,10 @@ class Waits:
 
 
 class StallWatch:
-    """A thread that ends `linked` connections that stall: for `seconds` if others wait, else for `pause`."""
+    """A thread that ends `linked` connections that stall: for `seconds` if others wait, else for `pause`.
+
+    It calls `wake` every LOOK_SECONDS, on any system.
+    """
 
     def __init__(
         self,
@@ -60,7 +63,9 @@ class StallWatch:
         seconds: float,
         pause: float = 0.0,
         waits: Waits | None = None,
+        wake: Callable[[], None] = lambda: None,
     ) -> None:
+        self._wake = wake
         self._linked, self._seconds, self._pause, self._waits = linked, seconds, pause, waits or Waits()
         self._changed, self._closed = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._watch, daemon=True)
@@ -79,7 +84,10 @@ class StallWatch:
         watched: dict[int, Connection] = {}
         stalled: _Since = {}
         unread: _Since = {}
-        while sys.platform == "linux" and not self._closed.wait(LOOK_SECONDS):
+        while not self._closed.wait(LOOK_SECONDS):
+            self._wake()
+            if sys.platform != "linux":
+                continue
             if self._changed.is_set():
                 self._changed.clear()
                 watched = descriptors(self._linked().__contains__)

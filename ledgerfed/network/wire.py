@@ -4,6 +4,7 @@ Rules:
 - a neighbour that accepts no data for STUCK_SECONDS loses its link if that delays anybody else (`stalls`).
   While only this node's answers to it wait, such as shards, it has PAUSE_SECONDS. One that is only slow keeps
   its link, unless a message waits for it for SLOW_SECONDS;
+- a link that a large message fills does not hold up zenoh's threads for the others (`zenoh_threads`);
 - changed links need another zenoh session, since zenoh reads its settings once: the old one is closed, a new
   one is opened, and messages on their way may be lost;
 - zenoh 1.10 can lose a node's subscriptions for good at some other nodes, if they arrive while it computes
@@ -35,6 +36,7 @@ from typing import Any, Final
 import zenoh
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.network import zenoh_threads
 from ledgerfed.network.connections import Connection, shut_down
 from ledgerfed.network.envelope import EVERYONE
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES
@@ -196,8 +198,8 @@ class Wire:
     def _open(self, plan: Plan) -> None:
         session = self._session = self._new_session(plan)
         self._plan, self._heard = plan, time.monotonic()
-        linked = partial(self._connections, session)
-        stalls = self._stalls = StallWatch(linked, STUCK_SECONDS, PAUSE_SECONDS, self._waits)
+        linked, wake = partial(self._connections, session), partial(self._wake, session)
+        stalls = self._stalls = StallWatch(linked, STUCK_SECONDS, PAUSE_SECONDS, self._waits, wake)
 
         def on_link(_: object) -> None:
             stalls.links_changed()
@@ -255,6 +257,10 @@ class Wire:
         with self._surviving(session):
             return frozenset(Connection.between(link.src, link.dst) for link in session.info.links())
         return frozenset()
+
+    def _wake(self, session: zenoh.Session) -> None:
+        with self._surviving(session):
+            zenoh_threads.wake(session)
 
     def _declare(self, session: zenoh.Session) -> None:
         """Subscribe under a new name, and drop all but the last two names.

@@ -26,7 +26,7 @@ PROGRAM = (sys.executable, "-c", MAIN)
 FRESH_PROGRAM = (sys.executable, "-P", "-c", MAIN)
 _OPTIONS = frozenset({"stdout", "stderr", "text", "env", "cwd"})
 _READ_AT_THE_START = re.compile(
-    r"(PYTHON|LC_|LANG|LD_|SSL_|REQUESTS_|RUST_|ZENOH_)\w*|\w+_NUM_THREADS|TZ|HOME|TMPDIR|COLUMNS"
+    r"(PYTHON|LC_|LANG|LD_|SSL_|REQUESTS_|RUST_)\w*|\w+_NUM_THREADS|TZ|HOME|TMPDIR|COLUMNS"
 )
 
 
