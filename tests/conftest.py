@@ -69,9 +69,21 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
+def _mark_slow(items: list[pytest.Item]) -> None:
+    """Mark the tests that are `ci`, and the further cases of those that are `slow_after_first`."""
+    begun = set()
+    for item in (item for item in items if not item.get_closest_marker("slow")):
+        function = item.nodeid.partition("[")[0]
+        if item.get_closest_marker("slow_after_first") and function not in begun:
+            begun.add(function)
+        elif item.get_closest_marker("slow_after_first") or item.get_closest_marker("ci"):
+            item.add_marker(pytest.mark.slow)
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark what needs a chain, a server or a long history, by its directory and its fixtures."""
+    _mark_slow(items)
     for item in items:
         by_fixture = not _FIXTURES_OF_INTEGRATION.isdisjoint(getattr(item, "fixturenames", ()))
         if by_fixture or item.path.parent.name in _DIRECTORIES_OF_INTEGRATION:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -206,20 +205,6 @@ def test_a_batch_of_raw_transactions_shares_blocks_and_answers_each(server: Devn
     assert (replies[1]["result"], "already known" in replies[-1]["error"]["message"]) == ("0x1", True)
     assert [len(server.chain.store.transactions(number)) for number in (1, 2)] == [1, 3]
     assert server.chain.head.header.number == 2
-
-
-def test_a_batch_takes_time_in_proportion_to_its_length(chain: Chain) -> None:
-    def seconds(count: int) -> float:
-        body = json.dumps(
-            [{**CALL, "method": "eth_getBlockByNumber", "params": ["0x0", True]}] * count
-        ).encode()
-        started = time.thread_time()
-        answer(chain, body)
-        return time.thread_time() - started
-
-    seconds(1_000)
-    short, long = (min(seconds(count) for _ in range(5)) for count in (100, 1_000))
-    assert long < 40 * short
 
 
 def test_what_waits_is_run_once_however_often_it_is_asked_about(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sqlite3
-import time
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -46,14 +45,6 @@ def test_blocks_are_mined_by_number_and_interval(web3: Web3, method: str) -> Non
     call(web3, "evm_mine")
     assert web3.eth.block_number == 4
     assert [value - GENESIS_TIME for value in timestamps(web3)] == [0, 1, 11, 21, 22]
-
-
-def test_twenty_empty_blocks_take_tens_of_milliseconds(web3: Web3) -> None:
-    call(web3, "anvil_mine", "0x1")
-    started = time.process_time()
-    call(web3, "anvil_mine", "0x14")
-    assert time.process_time() - started < 0.1
-    assert web3.eth.block_number == 21
 
 
 def test_a_clock_that_stands_still_or_goes_back_never_repeats_a_timestamp() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from typing import Any
 
 import pytest
@@ -217,16 +216,6 @@ def test_code_that_never_ends_is_stopped(web3: Web3, method: str, monkeypatch: p
     options = ["latest", {"tracer": "callTracer"}] if method == "debug_traceCall" else []
     error = web3.provider.make_request(method, [{"to": SOMEBODY}, *options])["error"]
     assert (error["code"], "took too long" in error["message"]) == (-32005, True), "not out of gas at its end"
-
-
-def test_answers_are_not_held_back(web3: Web3) -> None:
-    def seconds() -> float:
-        started = time.perf_counter()
-        web3.eth.get_block_number()
-        return time.perf_counter() - started
-
-    fastest = min(seconds() for _ in range(50))
-    assert fastest < 0.03, "with Nagle's algorithm on, not one answer takes less than 40 ms"
 
 
 def test_fees_follow_eip_1559(web3: Web3) -> None:

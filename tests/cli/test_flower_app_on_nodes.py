@@ -13,7 +13,7 @@ import ledgerfed as lf
 
 ROUNDS = 7
 
-pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.torch, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.timeout(900)]
 
 
 def client(partition: int, rounds: int = ROUNDS) -> str:

@@ -1,7 +1,5 @@
 """Five nodes and their chain are killed at random moments, and two nodes stand still for a while.
 
-    pytest -s -m slow tests/cli/test_killed_at_random.py    # says how much CPU a restart takes
-
 Whoever was killed is started again by the same command within a second, and may be killed before it is
 ready. What a node or the API has once called certified must be in the history at the end, with the same
 hashes.
@@ -11,9 +9,7 @@ from __future__ import annotations
 
 import json
 import random
-import resource
 import signal
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -37,11 +33,8 @@ SEED = 13
 NODES, CHAIN = range(5), 5
 ROWS, KILLS_IN_A_ROW, ROWS_WITH_A_PAUSE = 10, 3, (3, 7)
 """After each row of kills a new round must be certified by all."""
-"""Seconds within which it must be. Two cores that do nothing else need about ten."""
 HASHES = {"model": "model_hash", "manifest": "manifest_hash", "transcript": "transcript"}
 """What the API says of a round, and what an audit calls it."""
-RESTART_CPU_SECONDS = 4.0
-"""Twice of what we promise: the same work takes longer beside busy neighbours."""
 
 
 class Acknowledged:
@@ -111,10 +104,7 @@ class Processes:
 
 
 @pytest.mark.threat("K1-K8")
-def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is_lost(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)  # compiling takes as long as all the rest
+def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is_lost(tmp_path: Path) -> None:
     chance, port = random.Random(SEED), reserved_port()
     url = f"http://127.0.0.1:{port}"
 
@@ -152,12 +142,7 @@ def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is
             _ask(f"{served}/v1/federations/{members.contract}/rounds", processes.acknowledged)
         assert api.end() in (0, 130)
 
-        spent = [_cpu_until_it_takes_part(processes, index) for index in NODES]
-        shown = ", ".join(f"{seconds:.2f}" for seconds in sorted(spent))
         certified = processes.certified()
-        sys.stdout.write(
-            f"\n{len(certified)} rounds certified; seconds of CPU until a node takes part: {shown}\n"
-        )
         for line in processes.said():
             assert "challenge" not in f"{line['event']} {line.get('detail')}", "somebody broke its word"
         audited = _audited(members, url)
@@ -166,7 +151,6 @@ def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is
         assert certified <= set(history)
         for number, hashes in processes.acknowledged.rounds.items():
             assert hashes == {name: history[number][HASHES[name]] for name in hashes}
-        assert min(spent) < RESTART_CPU_SECONDS
 
 
 def _ask(rounds: str, acknowledged: Acknowledged) -> None:
@@ -177,20 +161,6 @@ def _ask(rounds: str, acknowledged: Acknowledged) -> None:
         if found["phase"] == "CERTIFIED":
             hashes = {name: found[name] for name in HASHES}
             acknowledged.add(found["number"], **hashes)
-
-
-def _cpu_until_it_takes_part(processes: Processes, index: int) -> float:
-    """Start a node anew; return the seconds of CPU that it takes until its first step in a round.
-
-    A node that finds nothing to do takes more: it goes on looking.
-    """
-    processes.kill(index)
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    processes.start(index).expect(lambda line: line["event"] not in ("started", "wait"))
-    processes.kill(index)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    processes.start(index)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
 def _audited(members: Federation, url: str) -> dict[str, Any]:

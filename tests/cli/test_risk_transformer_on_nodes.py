@@ -18,7 +18,7 @@ from ledgerfed.measures.metrics import auroc
 SECONDS = 900
 ROUNDS = 3
 
-pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.torch, pytest.mark.timeout(2400)]
+pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.torch, pytest.mark.timeout(2400)]
 
 
 @pytest.fixture

@@ -190,6 +190,16 @@ def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_b
             assert "It works:" in page.get("/").text
 
 
+def is_still_open(connection: socket.socket) -> bool:
+    connection.setblocking(False)
+    try:
+        while connection.recv(1 << 16):
+            continue
+    except BlockingIOError:
+        return True
+    return False
+
+
 def test_a_node_ends_although_its_page_waits_for_a_chain_that_does_not_answer(
     demonstration: Demonstration, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -200,8 +210,7 @@ def test_a_node_ends_although_its_page_waits_for_a_chain_that_does_not_answer(
             page = urlsplit(json.loads(capsys.readouterr().out)["url"])
             with socket.create_connection((page.hostname, page.port)):
                 asked, _ = silent.accept()  # the page asks the chain
-            began = time.monotonic()
-        assert time.monotonic() - began < 10
+        assert is_still_open(asked), "the page has waited for the chain"
         asked.close()
 
 

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
-from contextlib import suppress
 
 import pytest
 import rfc8785
@@ -128,31 +126,12 @@ def test_a_document_nested_beyond_reason_is_refused():
         canonical_json({"a": nested})
 
 
-def cpu_time(data: bytes) -> int:
-    """Nanoseconds of this thread that it takes to read a text, or to refuse it; the best of three."""
-    taken = []
-    for _ in range(3):
-        begin = time.thread_time_ns()
-        with suppress(InvalidValueError):
-            parse_canonical(data)
-        taken.append(time.thread_time_ns() - begin)
-    return min(taken)
-
-
 @pytest.mark.threat("B1")
-@pytest.mark.parametrize(
-    ("hostile", "honest"),
-    [
-        (b'{"' + b'\\"' * 8000, b'{"a":"' + b'\\"' * 8000 + b'"}'),
-        (
-            b'{"' + b"a" * 1_000_000 + b'":[' + b"0," * 100_000 + b"0]}",
-            b'{"a":["' + b"a" * 1_000_000 + b'",' + b"0," * 100_000 + b"0]}",
-        ),
-    ],
-    ids=["a string without an end", "a long key above many values"],
-)
-def test_no_text_costs_a_multiple_of_an_honest_one_of_its_length(hostile, honest):
-    assert cpu_time(hostile) < 4 * cpu_time(honest)
+def test_texts_are_read_that_would_take_hours_if_the_work_grew_with_the_square_of_their_length():
+    with pytest.raises(InvalidValueError):
+        parse_canonical(b'{"' + b'\\"' * 2_000_000)
+    key = "a" * 8_000_000
+    assert len(parse_canonical(b'{"%s":[%s0]}' % (key.encode(), b"0," * 300_000))[key]) == 300_001
 
 
 @pytest.mark.parametrize("value", [[], None, "x", {"a": 1}, {"a": 1, "b": 2, "c": 3}])

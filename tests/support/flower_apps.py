@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from pathlib import Path
 
 import pytest
@@ -169,7 +170,7 @@ def needs_flower(test):
 
 
 def flower_python():
-    return Path(os.environ["LEDGERFED_FLOWER_PYTHON"])
+    return Path(os.environ.get("LEDGERFED_FLOWER_PYTHON") or Path(sys.prefix, "flower", "bin", "python"))
 
 
 def edited(text, *changes):

@@ -4,6 +4,7 @@ Rules:
 - FILE gets a line for each test as soon as it has ended, so a run that is killed loses only running tests;
 - a test whose last line says `passed` is not run again. Every other one is, also one that failed;
 - a line names the commit, and the summary says at how many commits the tests have passed;
+- a test that has failed and then passed at the same commit is named as flaky;
 - a run in which nothing is left to do passes.
 """
 
@@ -19,10 +20,16 @@ import pytest
 _PASSED = pytest.StashKey[frozenset[str]]()
 
 
-def last_results(path: Path) -> dict[str, dict]:
-    """Return the last line of each test. A line that a killed run has left unfinished counts for nothing."""
+def read_record(path: Path) -> list[dict]:
+    """Return a record's lines. One that a killed run has left unfinished counts for nothing."""
     lines = path.read_text("utf-8").split("\n") if path.exists() else []
-    return {line["test"]: line for line in (json.loads(text) for text in lines if text.endswith("}"))}
+    return [json.loads(line) for line in lines if line.endswith("}")]
+
+
+def passed_at(record: list[dict]) -> dict[str, str]:
+    """Return the commit of each test whose last line says that it has passed."""
+    last = {line["test"]: line for line in record}
+    return {test: line["commit"] for test, line in last.items() if line["outcome"] == "passed"}
 
 
 class Recorder:
@@ -32,7 +39,8 @@ class Recorder:
         self._path = path
         self._running: dict[str, list[pytest.TestReport]] = {}
         asked = ("git", "describe", "--always", "--dirty", "--exclude", "*")
-        self._commit = subprocess.run(asked, cwd=root, capture_output=True, text=True).stdout.strip()
+        told = subprocess.run(asked, cwd=root, capture_output=True, text=True)
+        self._commit = told.stdout.strip() or "no commit"
         path.parent.mkdir(parents=True, exist_ok=True)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
@@ -57,10 +65,14 @@ class Recorder:
             session.exitstatus = pytest.ExitCode.OK
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        lines = last_results(self._path).values()
-        commits = Counter(line["commit"] or "no commit" for line in lines if line["outcome"] == "passed")
-        where = ", ".join(f"{count} at {commit}" for commit, count in commits.items())
-        terminalreporter.write_line(f"{self._path} has {commits.total()} tests that passed ({where})")
+        record = read_record(self._path)
+        passed = passed_at(record)
+        failed = {(line["test"], line["commit"]) for line in record if line["outcome"] == "failed"}
+        for test, commit in sorted(failed & passed.items()):
+            unless = ", unless it was mended since" if commit.endswith("-dirty") else ""
+            terminalreporter.write_line(f"FLAKY{unless}: {test} failed, and then passed", yellow=True)
+        where = ", ".join(f"{count} at {commit}" for commit, count in Counter(passed.values()).items())
+        terminalreporter.write_line(f"{self._path} has {len(passed)} tests that passed ({where})")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -74,8 +86,7 @@ def pytest_configure(config: pytest.Config) -> None:
     if hasattr(config, "workerinput"):  # also a worker that replaces a crashed one must collect the same
         config.stash[_PASSED] = frozenset(config.workerinput["passed"])
         return
-    results = last_results(path) if path else {}
-    config.stash[_PASSED] = frozenset(test for test, line in results.items() if line["outcome"] == "passed")
+    config.stash[_PASSED] = frozenset(passed_at(read_record(path)) if path else ())
     if path:
         config.pluginmanager.register(Recorder(path.absolute(), config.rootpath))
 

@@ -1,0 +1,175 @@
+"""Prints the test files that a change can reach, and lists those with slow tests on stderr.
+
+    python scripts/reached_tests.py [BASE]
+
+The change is what differs from the commit BASE, by default HEAD, with the files that git does not know yet.
+A test file is reached if it has changed, or depends on a file that has. A Python file depends on:
+- what it imports, also within a function, and the packages above that;
+- the modules that its strings name, as in `import_module` or `python -c`;
+- the entry points of the groups that its strings name, and the home of each `ledgerfed.NAME` that it uses;
+- files of other kinds whose name stands in it. If a name stands nowhere, that of the file's folder counts.
+
+A test also depends on each conftest.py above it. Of the topmost it depends only on what its fixtures use.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+import subprocess
+import sys
+import tomllib
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from pathlib import Path, PurePosixPath
+
+ROOT = Path(__file__).parents[1]
+CONFTEST, PUBLIC_NAMES = "tests/conftest.py", "ledgerfed/__init__.py"
+REACH_ALL = (CONFTEST, "pyproject.toml", "requirements/demo.txt", "requirements/test.txt")
+READ_THE_TREE = (
+    "tests/test_architecture.py",
+    "tests/test_counting.py",
+    "tests/test_dependencies.py",
+    "tests/test_docs.py",
+    "tests/test_public_api.py",
+    "tests/test_threats.py",
+    "tests/test_vocabulary.py",
+    "tests/released/test_interface_is_kept.py",
+)
+"""These read files or load modules that they do not name, so every change reaches them."""
+COMPAT, COMPAT_HOOK = "ledgerfed/compat/", "ledgerfed/released.py"
+"""The hook loads `compat` only for a released name, so it does not depend on what `compat` imports."""
+_DOTTED = re.compile(r"[A-Za-z_]\w*(?:\.\w+)+")
+_SLOW = re.compile(r"mark\.(slow|ci\b)|needs_flower|@sweep")
+
+
+class Tree:
+    """The Python files of a checkout, by their paths from its root."""
+
+    def __init__(self, root: Path, files: Iterable[str]) -> None:
+        project = tomllib.loads((root / "pyproject.toml").read_text("utf-8"))
+        self.texts = {file: (root / file).read_text("utf-8") for file in files if file.endswith(".py")}
+        self._roots = ("", "api", *project["tool"]["pytest"]["ini_options"]["pythonpath"])
+        self._aliases = {
+            group: [target.partition(":")[0] for target in points.values()]
+            for group, points in project["project"]["entry-points"].items()
+        }
+        homes = re.findall(r'(?m)^    "(\w+)": "([\w.]+)",$', self.texts[PUBLIC_NAMES])
+        self._aliases |= {f"ledgerfed.{name}": [f"ledgerfed.{home}"] for name, home in homes}
+
+    def dependents(self, gone: Collection[str]) -> dict[str, set[str]]:
+        """Return who depends directly on each file, also on those that are `gone`."""
+        known, found = {*self.texts, *gone}, defaultdict(set)
+        fixtures = _fixtures(ast.parse(self.texts[CONFTEST]))
+        for file, text in self.texts.items():
+            if file in (CONFTEST, COMPAT_HOOK):
+                continue
+            parsed = ast.parse(text)
+            names = {*_names(parsed, file)}
+            if file.startswith("tests/"):
+                asked = {node.arg for node in ast.walk(parsed) if isinstance(node, ast.arg)}
+                names.update(*(fixtures[name] for name in asked & fixtures.keys()))
+            above = (f"{folder}/conftest.py" for folder in PurePosixPath(file).parents if _is_test(file))
+            for other in known.intersection([*above, *self._files(names, file)]):
+                found[other].add(file)
+        return found
+
+    def naming(self, file: str) -> set[str]:
+        """Return the Python files that name another kind of file, or else the nearest of its folders."""
+        path = PurePosixPath(file)
+        for name in (path.name, *(folder.name for folder in path.parents if folder.name)):
+            named = re.compile(rf"(?<![\w.-]){re.escape(name)}[\"'/]")
+            if found := {one for one, text in self.texts.items() if name in text and named.search(text)}:
+                return found
+        return set()
+
+    def _files(self, names: Iterable[str], importer: str) -> Iterator[str]:
+        """Yield every path that a dotted name, or a part of it, may stand for."""
+        beside = () if importer.startswith("ledgerfed/") else (importer.rpartition("/")[0],)
+        for name in {target for one in names for target in (one, *self._aliases.get(one, ()))}:
+            parts = name.split(".")
+            for stem in ("/".join(parts[:depth]) for depth in range(1, len(parts) + 1)):
+                for root in (*self._roots, *beside):
+                    yield from (f"{root}/{stem}{end}".lstrip("/") for end in (".py", "/__init__.py"))
+
+
+def reached(tree: Tree, changed: Collection[str]) -> list[str]:
+    """Return the test files that these changed files can reach."""
+    tests = [file for file in tree.texts if _is_test(file)]
+    if not {*changed}.isdisjoint(REACH_ALL):
+        return sorted(tests)
+    waiting = [file for file in changed if file.endswith(".py")]
+    waiting += [one for file in changed if not file.endswith(".py") for one in tree.naming(file)]
+    waiting += [COMPAT_HOOK] if any(file.startswith(COMPAT) for file in changed) else []
+    dependents, found = tree.dependents(changed), {*READ_THE_TREE} if changed else set()
+    while waiting:
+        if (file := waiting.pop()) not in found:
+            found.add(file)
+            waiting += dependents.get(file, ())
+    return sorted(found.intersection(tests))
+
+
+def _is_test(file: str) -> bool:
+    return file.startswith("tests/") and PurePosixPath(file).name.startswith("test_")
+
+
+def _names(parsed: ast.AST, file: str) -> Iterator[str]:
+    """Yield the dotted names that code imports, has in its strings, or takes from `ledgerfed`."""
+    docstrings = set()
+    for node in ast.walk(parsed):
+        match node:
+            case ast.Import():
+                yield from (one.name for one in node.names)
+            case ast.ImportFrom():
+                package = file.split("/")[: -node.level] if node.level else []
+                module = ".".join([*package, *filter(None, [node.module])])
+                yield from (module, *(f"{module}.{one.name}" for one in node.names))
+            case ast.Attribute(value=ast.Name(id="lf" | "ledgerfed")):
+                yield f"ledgerfed.{node.attr}"
+            case ast.Expr(value=ast.Constant()):
+                docstrings.add(node.value)
+            case ast.Constant(value=str(text)) if node not in docstrings:
+                yield from _DOTTED.findall(text.replace("lf.", "ledgerfed."))
+
+
+def _fixtures(conftest: ast.Module) -> Mapping[str, set[str]]:
+    """Return the imported names that each function uses, itself or through the file's other functions."""
+    imported = {
+        one.asname or one.name: f"{node.module}.{one.name}"
+        for node in conftest.body
+        if isinstance(node, ast.ImportFrom)
+        for one in node.names
+    }
+    words = {
+        node.name: set(re.findall(r"\w+", ast.unparse(node)))
+        for node in conftest.body
+        if isinstance(node, ast.FunctionDef)
+    }
+    for _ in words:
+        for used in words.values():
+            used.update(*(words[name] for name in used & words.keys()))
+    return {name: {imported[word] for word in used & imported.keys()} for name, used in words.items()}
+
+
+def _git(*arguments: str) -> list[str]:
+    done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True)
+    if done.returncode:
+        sys.exit(f"{done.stderr.splitlines()[0]}; name a commit, as in `make test-changed BASE=HEAD~2`")
+    return [file for file in done.stdout.split("\0") if file]
+
+
+def main(base: str = "HEAD") -> None:
+    new = _git("ls-files", "-z", "--others", "--exclude-standard")
+    changed = {*new, *_git("diff", "-z", "--name-only", "--no-renames", base, "--")}
+    tree = Tree(ROOT, (file for file in (*_git("ls-files", "-z"), *new) if (ROOT / file).exists()))
+    files = reached(tree, changed)
+    slow = [file for file in files if _SLOW.search(tree.texts[file]) or file.startswith("tests/studies/")]
+    said = [f"{len(changed)} files differ from {base}, and reach {len(files)} files of tests."]
+    if slow:
+        said += ["These have slow tests, which `pytest -m 'slow and not torch' FILE` runs:", *slow]
+    sys.stderr.write("\n".join(said) + "\n")
+    sys.stdout.write("".join(f"{file}\n" for file in files))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
