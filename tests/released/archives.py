@@ -12,7 +12,9 @@ from ledgerfed.audit.bundle import encode_archive
 from ledgerfed.protocol.canonical import canonical_json
 
 STORED = Path(__file__).parent / "stored"
-RELEASES = ("80fc69b", "f92c6ee", "55f9e6c")
+RELEASES = ("80fc69b", "f92c6ee", "55f9e6c", "2e47c226")
+WITH_HISTORIES = RELEASES[:3]
+"""The releases that stored histories with disputes and aborts, besides their demonstration."""
 
 
 def unpacked(release, name, place):

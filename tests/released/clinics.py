@@ -16,9 +16,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from released.plans import FOUNDER, NAMES, PARTNERS, Plan
-from support.command_line import PROGRAM
+from support.command_line import FRESH_PROGRAM, PROGRAM
 from support.node_processes import Running
 from support.ports import reserved_port
+from support.processes import finished
 
 ROOT = Path(__file__).parents[2]
 ROUND_SECONDS = 400.0
@@ -39,16 +40,15 @@ class Program:
         return found
 
     def command(self, *arguments):
-        python, *rest = PROGRAM
-        return python, "-P", *rest, *map(str, arguments), "--json"  # -P: not the working directory's code
+        program = PROGRAM if self.source is None else FRESH_PROGRAM  # not the working directory's code
+        return *program, *map(str, arguments), "--json"
 
     def start(self, *arguments):
         return Running(*self.command(*arguments), **self.environment)
 
     def __call__(self, *arguments):
         """Run a command to its end, and return what it prints."""
-        surroundings = os.environ | self.environment
-        done = subprocess.run(self.command(*arguments), capture_output=True, text=True, env=surroundings)
+        done = finished(self.command(*arguments), ROUND_SECONDS, env=os.environ | self.environment)
         assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
         return json.loads(done.stdout.splitlines()[-1])
 
@@ -96,13 +96,18 @@ class Clinics:
 
     def found(self, program, plan=None, *options):
         """Go through the tutorial of a released program until it has founded; nodes get the `options`."""
-        founder, plan = ("--dir", self.folder / FOUNDER, "--file", self.decisions), plan or Plan()
+        plan = plan or Plan()
         plan.lay_out(program.source / "docs" / "tutorial", self.folder)
         program("init", *plan.arguments(FOUNDER, self.folder), "--file", self.decisions)
         self.decisions.write_text(plan.edited(self.decisions.read_text(), founder_port()))
+        self.admit(program, lambda name: plan.arguments(name, self.folder), *options)
+
+    def admit(self, program, arguments, *options):
+        """Start the founder, and let each partner join with its `arguments(name)`."""
+        founder = "--dir", self.folder / FOUNDER, "--file", self.decisions
         self.start(FOUNDER, program, *options).expect(lambda line: line["event"] == "partners", ROUND_SECONDS)
         for name, line in program("invite", *PARTNERS, *founder)["invitations"].items():
-            own = (*plan.arguments(name, self.folder), "--dir", self.folder / name, *options)
+            own = (*arguments(name), "--dir", self.folder / name, *options)
             self.nodes[name] = program.start("join", line.split()[-1], *own)
         for name in PARTNERS:
             self._told(FOUNDER, f"{name} asks to join")

@@ -6,8 +6,11 @@ import re
 import shutil
 from dataclasses import dataclass
 
+import numpy as np
+from support.flower_apps import write_app
+
 FOUNDER, *PARTNERS = NAMES = ("north", "south", "east", "west")
-FORECAST, RISK, CLIENT = "forecast", "risk", "client"
+FORECAST, RISK, CLIENT, STATISTICS, APP = "forecast", "risk", "client", "statistics", "app"
 SECURE = ("--privacy", "secure-sum")
 REGRESSION = '''\
 """A linear regression on generated rows, with the methods of Flower's NumPyClient."""
@@ -34,11 +37,44 @@ class Regression:
         slopes, level = parameters
         return float(np.mean((self.x @ slopes + level - self.y) ** 2)), len(self.y), {}
 '''
+CODEBOOK = """\
+[columns]
+age = {range = [18, 110]}
+arm = {levels = ["control", "treated"]}
+days = {range = [0, 730]}
+dead = {levels = ["no", "yes"]}
+"""
+ANALYSES = {
+    "table1": 'kind = "describe"\ncolumns = ["age", "dead"]\nby = "arm"',
+    "survival": 'kind = "kaplan_meier"\ntime = "days"\nevent = "dead"\nby = "arm"\ntimes = [180, 365]',
+    "odds": 'kind = "glm"\nformula = "dead ~ C(arm) + age"\nfamily = "binomial"',
+    "hazards": 'kind = "cox"\nformula = "days ~ C(arm) + age"\nevent = "dead"',
+}
+FLOWER_PYTHON = '#!/bin/sh\nexec "$FLOWER_PYTHON" "$@"\n'
+"""Nodes note their client's interpreter, and this one is the same on every machine."""
+
+
+def write_trial(folder):
+    """Write `patients-NAME.csv` for each member, with generated patients of a trial."""
+    for seed, name in enumerate(NAMES):
+        random, size = np.random.default_rng(seed), 90 + 20 * seed
+        age, treated = random.integers(40, 90, size), random.random(size) < 0.5
+        days = np.ceil(random.exponential(700 * np.exp(0.5 * treated - 0.03 * (age - 65))))
+        arm, dead = np.where(treated, "treated", "control"), np.where(days <= 730, "yes", "no")
+        rows = zip(range(size), age, arm, days.clip(max=730).astype(int), dead, strict=True)
+        lines = (f"{name}-{','.join(map(str, row))}\n" for row in rows)
+        (folder / f"patients-{name}.csv").write_text("patient_id,age,arm,days,dead\n" + "".join(lines))
+
+
+def write_analyses(path, *names):
+    parts = (f'\n[[analysis]]\nname = "{name}"\n{ANALYSES[name]}\n' for name in names)
+    path.write_text(CODEBOOK + "".join(parts))
+    return path
 
 
 @dataclass(frozen=True)
 class Plan:
-    """`inputs` says what members bring: the tutorial's generated tables, its liver patients, or a client.
+    """`inputs` says what members bring: generated tables, the tutorial's liver patients, a client or an app.
 
     `decided` are the founder's further arguments of `init`, and `own` those of every member.
     """
@@ -57,12 +93,19 @@ class Plan:
 
     @property
     def is_network(self):
-        return self.inputs == CLIENT or self.is_transformer
+        return self.inputs in (CLIENT, APP) or self.is_transformer
 
     def lay_out(self, tutorial, folder):
         """Put every member's files into a folder."""
         if self.inputs == CLIENT:
             (folder / "client.py").write_text(REGRESSION)
+        elif self.inputs == APP:
+            write_app(folder)
+            (folder / "flower-python").write_text(FLOWER_PYTHON)
+            (folder / "flower-python").chmod(0o755)
+        elif self.inputs == STATISTICS:
+            write_trial(folder)
+            write_analyses(folder / "plan.toml", *ANALYSES)
         elif self.inputs == RISK:
             shutil.copytree(tutorial / "risk", folder / "tables")
         else:
@@ -73,6 +116,12 @@ class Plan:
         """Return what a member tells `init` or `join`; west has no laboratory values."""
         if self.inputs == CLIENT:
             files = ["--client", f"{folder}/client.py:Regression", "--option", f"seed={NAMES.index(name)}"]
+        elif self.inputs == APP:
+            files = ["--client", folder / "app", "--python", folder / "flower-python"]
+            files += ["--option", f"partition-id={NAMES.index(name)}", "--option", "rounds=4"]
+        elif self.inputs == STATISTICS:
+            files = [folder / f"patients-{name}.csv"]
+            files += ["--option", f"plan={folder}/plan.toml"] if name == FOUNDER else []
         elif self.inputs == RISK:
             tables = folder / "tables" / name
             kinds = [kind for kind in ("labs", "patients") if (tables / f"{kind}.csv").exists()]
@@ -105,4 +154,10 @@ PLANS = {
     "network": Plan(CLIENT, ("--name", "regression")),
     "forecast-transformer": Plan(FORECAST, _TRANSFORMER, _SHORT),
     "risk-transformer": Plan(RISK, (*_OF_RISK, "--publish-units", *_TRANSFORMER), _SHORT),
+}
+PLANS_OF_2E47C226 = {
+    "statistics": Plan(STATISTICS, ("--task", "statistics", "--privacy", "open")),
+    "statistics-sums": Plan(STATISTICS, ("--task", "statistics", *SECURE)),
+    "risk-descent": Plan(RISK, (*_OF_RISK, *SECURE)),
+    "flower-app": Plan(APP),
 }

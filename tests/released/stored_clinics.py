@@ -14,7 +14,7 @@ from pathlib import Path
 import httpx
 from released.archives import STORED
 from released.clinics import ROUND_SECONDS, founder_port
-from released.plans import FORECAST, NAMES, PLANS, RISK, Plan
+from released.plans import FORECAST, NAMES, PLANS, PLANS_OF_2E47C226, RISK, STATISTICS, Plan
 from support.waiting import PATIENCE, until
 
 MADE_IN = Path("/tmp/clinics")
@@ -30,7 +30,7 @@ RESOURCES = (
 
 @dataclass(frozen=True)
 class Stored:
-    """The folder of four clinics as a release left it after two rounds, and what the release said of it."""
+    """The folder of four clinics as a release left it, and what the release said of it."""
 
     release: str
     name: str
@@ -40,7 +40,7 @@ class Stored:
 
     @property
     def plan(self):
-        return PLANS.get(self.name, Plan())
+        return (PLANS | PLANS_OF_2E47C226).get(self.name, Plan())
 
     @property
     def made_in(self):
@@ -57,6 +57,8 @@ class Stored:
 
 FIRST = Stored("f92c6ee", "clinics")
 TASKS = {name: Stored("55f9e6c", name) for name in PLANS}
+LATER_TASKS = {name: Stored("2e47c226", name) for name in PLANS_OF_2E47C226}
+CONSORTIUM = Stored("2e47c226", "consortium")
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 
@@ -79,7 +81,8 @@ def relocate(folder, port, stored=FIRST):
     made_on = answers(stored)["port"]
     ports = re.compile(rf"(?<=127\.0\.0\.1:)({made_on}|{made_on + 1}|{made_on + 2})\b")
     kinds = ("*.json", "*.url", "*.toml")
-    texts = (path for name in (".", *NAMES) for kind in kinds for path in (folder / name).glob(kind))
+    places = (folder, folder / "app", *(folder / name for name in NAMES), *folder.glob("*/studies/*"))
+    texts = (path for place in places for kind in kinds for path in place.glob(kind))
     for path in texts:
         text = re.sub(f'(?<="){stored.made_in}(?=[/"])', folder.as_posix(), path.read_text("utf-8"))
         path.write_text(ports.sub(lambda found: str(int(found[1]) - made_on + port), text), "utf-8")
@@ -91,6 +94,8 @@ def questions(plan, name, folder):
         asked = {"predict": ("predict", folder / "tables" / name / "cases.csv"), "model": ("model",)}
     elif plan.inputs == FORECAST:
         asked = {"forecast": ("forecast", "--horizon", "3"), "accuracy": ("accuracy",)}
+    elif plan.inputs == STATISTICS:
+        asked = {"results": ("results",)}
     else:
         asked = {}
     if plan.is_network:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import shutil
 
+import pandas as pd
 import pytest
+import statsmodels.api as sm
 from released.agreement import require_same
 from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, released, running
 from released.plans import FORECAST, PLANS
 from released.stored_clinics import (
     BACKED_UP,
+    CONSORTIUM,
     FIRST,
+    LATER_TASKS,
     PASSPHRASE,
     TASKS,
     answers,
@@ -18,9 +22,13 @@ from released.stored_clinics import (
     spendings,
     unpack,
 )
+from released.stored_consortium import FINISHED, RUNNING, WAITING, hear
+from support.flower_apps import calls, flower_python
 from support.node_processes import called
+from support.second_verifier import refusal
 
 import ledgerfed as lf
+from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.store.directory_version import MARKER
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]
@@ -49,6 +57,10 @@ def audited(clinics):
     report = TODAY("audit", "verify", bundle)
     assert report["passed"]
     return {entry["number"]: entry for entry in report["rounds"]}
+
+
+def certified(report):
+    return [one["model_hash"] for one in report["rounds"] if one["phase"] == "certified"]
 
 
 def require_stored_rounds(rounds, stored=FIRST):
@@ -110,8 +122,11 @@ def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
     assert rounds[number]["admitted"] == [0, 1, 2, 3]
 
 
+IN_CI = {"risk": [pytest.mark.ci]}
 EVERY_TASK = [
-    pytest.param(stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer)
+    pytest.param(
+        stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer + IN_CI.get(name, [])
+    )
     for name, stored in TASKS.items()
 ]
 
@@ -131,6 +146,54 @@ def test_every_task_of_55f9e6c_goes_on_beside_nodes_of_that_release(tmp_path, st
     assert program("audit", "verify", folder / "bundle.zip")["passed"]
     for name in NAMES if stored.plan.is_secure else ():
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
+
+
+@pytest.mark.ci
+def test_the_consortium_of_2e47c226_ends_and_starts_its_studies_beside_nodes_of_that_release(tmp_path):
+    folder, program = tmp_path / "clinics", released("2e47c226", tmp_path / "program")
+    unpack(folder, CONSORTIUM)
+    with running(folder) as clinics:
+        for name, version in zip(NAMES, (TODAY, program, TODAY, program), strict=True):
+            clinics.start(name, version)
+        for name in NAMES:
+            hear(clinics, name, "converged", RUNNING)
+        for name, version in (("east", TODAY), ("west", program)):
+            table = folder / f"patients-{name}.csv"
+            version("study", "approve", WAITING, table, "--yes", "--dir", folder / name)
+        for name in NAMES:
+            hear(clinics, name, "certified", WAITING, round=2)
+        for study in (FINISHED, RUNNING):
+            TODAY("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
+    for study in (FINISHED, RUNNING):
+        bundle = tmp_path / f"{study}.zip"
+        before, now = map(
+            certified, (answers(CONSORTIUM)[f"verify {study}"], TODAY("audit", "verify", bundle))
+        )
+        assert (now[: len(before)], len(now) > len(before)) == (before, study == RUNNING)
+        assert program("audit", "verify", bundle)["passed"]
+        assert refusal(bundle, TrustInputs()) is None
+    rows = pd.concat(pd.read_csv(folder / f"patients-{name}.csv").assign(site=name) for name in NAMES)
+    terms = pd.DataFrame({"treated": rows["arm"] == "treated", "age": rows["age"]}).astype(float)
+    pooled = sm.PHReg(rows["days"], terms, rows["dead"] == "yes", strata=rows["site"], ties="efron").fit()
+    for name in (FOUNDER, "south"):
+        ours = lf.open(folder / name, study=RUNNING).results["hazards"].params
+        assert ours.to_numpy() == pytest.approx(pooled.params, abs=1e-5)
+
+
+def test_the_flower_app_of_2e47c226_keeps_its_state_beside_nodes_of_that_release(tmp_path, monkeypatch):
+    folder, program = tmp_path / "clinics", released("2e47c226", tmp_path / "program")
+    unpack(folder, stored := LATER_TASKS["flower-app"])
+    monkeypatch.setenv("FLOWER_PYTHON", str(flower_python()))
+    with running(folder) as clinics:
+        for name in NAMES:
+            clinics.start(name, TODAY if name in NAMES[:2] else program)
+        for node in clinics.nodes.values():
+            node.expect(lambda line: line["event"] == "finished", ROUND_SECONDS)
+        rounds = audited(clinics)
+    require_stored_rounds(rounds, stored)
+    trainings = [one["trainings"] for one in calls(folder / "app", "train", member=1)]
+    assert trainings == [*range(1, len(trainings) + 1)]
+    assert len(trainings) >= 3
 
 
 @pytest.mark.parametrize("stored", [TASKS[name] for name in ("forecast", "risk", "network")], ids=str)

@@ -67,5 +67,6 @@ def test_the_history_is_exported_and_verified(tmp_path, port):
     require_same(run("statement", "show", "--dir", tmp_path / FOUNDER), SAID["statements"])
 
 
+@pytest.mark.ci
 def test_the_api_answers_as_it_did_and_knows_its_reader(tmp_path, port):
     require_same(served(TODAY, tmp_path / FOUNDER, SAID["reader_key"]), SAID["served"])

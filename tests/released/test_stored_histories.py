@@ -5,7 +5,15 @@ import random
 from dataclasses import replace
 
 import pytest
-from released.archives import RELEASES, demo_bundle, files_of, histories, history_file, repacked
+from released.archives import (
+    RELEASES,
+    WITH_HISTORIES,
+    demo_bundle,
+    files_of,
+    histories,
+    history_file,
+    repacked,
+)
 from support.node_processes import called
 from support.second_verifier import second_verifier
 
@@ -16,7 +24,7 @@ from ledgerfed.protocol import versions
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2
 
-STORED = [(r, name[:-4]) for r in RELEASES for name in sorted(histories(r)) if name.endswith(".zip")]
+STORED = [(r, name[:-4]) for r in WITH_HISTORIES for name in sorted(histories(r)) if name.endswith(".zip")]
 PLACES = 13
 
 

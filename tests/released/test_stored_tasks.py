@@ -1,4 +1,4 @@
-"""What 55f9e6c stored for each task and privacy mode opens, and says all that it said to that release."""
+"""What releases stored for each task and privacy mode opens, and says all that it said to its release."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from released.clinics import TODAY
 from released.plans import FOUNDER, NAMES
 from released.stored_clinics import (
     BACKED_UP,
+    LATER_TASKS,
     PASSPHRASE,
     TASKS,
     answers,
@@ -37,11 +38,13 @@ FITTED = 1e-4
 """A member's own models are fitted anew, in floats."""
 
 
-def each(*quick):
-    """Run a test for every stored federation; those that are not named are `slow`."""
+EVERY = TASKS | LATER_TASKS
+
+
+def each(*quick, others=pytest.mark.ci):
+    """Run a test for every stored federation; those that are not named are slow."""
     cases = [
-        pytest.param(stored, id=name, marks=() if name in quick else pytest.mark.slow)
-        for name, stored in TASKS.items()
+        pytest.param(stored, id=name, marks=() if name in quick else others) for name, stored in EVERY.items()
     ]
     return pytest.mark.parametrize("stored", cases)
 
@@ -65,7 +68,7 @@ def require_member(folder, stored, name):
             require_same(found, {k: v for k, v in said[what].items() if k != "notes"}, FITTED, what)
 
 
-@each(*TASKS)
+@each(*TASKS, "statistics-sums")
 def test_the_bundle_verifies_in_both_verifiers_with_the_rounds_of_its_release(tmp_path, stored, port):
     bundle, said = tmp_path / "bundle.zip", answers(stored)["verify"]
     genesis = read_federation_file(tmp_path / "west" / FOUNDED).genesis_transcript
@@ -75,14 +78,14 @@ def test_the_bundle_verifies_in_both_verifiers_with_the_rounds_of_its_release(tm
     assert refusal(bundle, TrustInputs(genesis_transcript=genesis, block_hash=block)) is None
 
 
-@each("forecast", "risk", "risk-sums", "network")
+@each("forecast", "risk", "network", "statistics-sums", "risk-descent", "flower-app")
 def test_a_directory_gives_the_results_of_its_release(tmp_path, stored, port):
     require_member(tmp_path, stored, "south")
     standing = run("status", "--dir", tmp_path / "south")["standing"]
     require_same(standing, answers(stored)["south"]["status"]["standing"])
 
 
-@each(*TASKS)
+@each("risk-sums", "risk-descent")
 def test_journal_outbox_and_spent_values_are_kept(tmp_path, stored, port):
     federation = read_federation_file(tmp_path / FOUNDER / FOUNDED).federation
     for index, name in enumerate(NAMES):
@@ -106,7 +109,9 @@ def test_the_settings_and_the_federation_file_say_what_they_said(tmp_path, store
         require_same(read_federation_file(path).document(), json.loads(path.read_text()))
 
 
-@pytest.mark.parametrize("stored", [s for s in TASKS.values() if s.plan.is_network], ids=str)
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+@pytest.mark.parametrize("stored", [s for s in EVERY.values() if s.plan.is_network], ids=str)
 def test_member_and_auditor_export_the_weights_of_its_release(tmp_path, stored, port):
     said, audited = answers(stored)["south"]["weights"], tmp_path / "audited.safetensors"
     assert [exported(run, tmp_path / "west", number) for number in (1, 2)] == said
@@ -114,7 +119,7 @@ def test_member_and_auditor_export_the_weights_of_its_release(tmp_path, stored, 
     assert hashlib.sha256(audited.read_bytes()).hexdigest() == said[-1]
 
 
-@each("risk-sums", "network")
+@each("network", "statistics", others=pytest.mark.slow)
 @pytest.mark.parametrize("name", BACKED_UP)
 def test_a_backup_is_restored_whole(tmp_path, stored, port, name):
     said, home, passphrase = answers(stored)[name]["backup"], tmp_path / name, tmp_path / "passphrase"
@@ -140,7 +145,7 @@ def test_an_encrypted_backup_still_needs_its_passphrase(tmp_path, stored, port):
     assert (ended.code != 0, "passphrase" in ended.err, home.exists()) == (True, True, False)
 
 
-@each("risk")
+@each("risk", others=pytest.mark.slow)
 @pytest.mark.parametrize("name", [FOUNDER, pytest.param("west", marks=pytest.mark.slow)])
 def test_the_history_is_exported_again(tmp_path, stored, port, name):
     """The founder has the chain, and a partner its copy of the blocks."""
@@ -153,7 +158,7 @@ def test_the_history_is_exported_again(tmp_path, stored, port, name):
     require_same(run("statement", "show", "--dir", tmp_path / FOUNDER), said["statements"])
 
 
-@each()
+@each(others=pytest.mark.slow)
 def test_the_api_answers_as_it_did_and_knows_its_reader(tmp_path, stored, port):
     said = answers(stored)
     found = served(TODAY, tmp_path / FOUNDER, said["reader_key"], results_of(stored.plan))

@@ -39,6 +39,7 @@ def succeeded(*arguments):
     return ended.document
 
 
+@pytest.mark.ci
 def test_export_and_report_give_the_stored_history_with_proofs(workspace, tmp_path):
     succeeded("audit", "export", "--dir", workspace, "-o", tmp_path / "again.zip")
     assert models(tmp_path / "again.zip") == stored_models(workspace)
@@ -46,6 +47,8 @@ def test_export_and_report_give_the_stored_history_with_proofs(workspace, tmp_pa
     assert succeeded("audit", "report", "--dir", workspace, "-o", tmp_path / "report.html")["trusted"]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_the_index_answers_without_its_chain(workspace):
     shutil.rmtree(workspace / "devnet")
     with TestClient(create_app(Settings(workspace=workspace))) as client:

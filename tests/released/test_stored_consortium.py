@@ -1,0 +1,79 @@
+"""The consortium that 2e47c226 stored opens with its finished, running and waiting study."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+from released.agreement import require_same, require_same_audit, run
+from released.plans import FOUNDER, NAMES
+from released.stored_clinics import BACKED_UP, CONSORTIUM, PASSPHRASE, answers, relocate, signed, unpack
+from released.stored_consortium import FINISHED, RUNNING, STARTED, WAITING, questions
+from support.second_verifier import refusal
+
+from ledgerfed.audit.trust import TrustInputs
+
+pytestmark = pytest.mark.integration
+
+WORDS = frozenset({"detail", "notes", "sections", "remedy"})
+"""Sentences may be worded anew, and some depend on the day."""
+
+
+@pytest.fixture
+def port(tmp_path):
+    return unpack(tmp_path, CONSORTIUM)
+
+
+def facts(said, folder, without):
+    """Return an answer without its sentences, as if the files had been made in `folder`."""
+    if isinstance(said, dict):
+        return {
+            key: facts(one, folder, without) for key, one in said.items() if key not in {*WORDS, *without}
+        }
+    if isinstance(said, list):
+        return [facts(one, folder, without) for one in said]
+    return said.replace(str(CONSORTIUM.made_in), str(folder)) if isinstance(said, str) else said
+
+
+def require_member(folder, name, without=()):
+    for what, words in questions(folder / name).items():
+        require_same(run(*words), facts(answers(CONSORTIUM)[name][what], folder, without), where=what)
+
+
+def test_a_member_has_its_studies_their_results_its_terms_and_its_policy(tmp_path, port):
+    require_member(tmp_path, "south")
+    states = {
+        one["name"]: one["state"] for one in run("study", "list", "--dir", tmp_path / "south")["studies"]
+    }
+    assert states == {FINISHED: "finished", RUNNING: "stopped", WAITING: "proposed"}
+
+
+def test_each_studys_journal_is_kept(tmp_path, port):
+    for name in NAMES:
+        run("status", "--dir", tmp_path / name)
+        for study, said in answers(CONSORTIUM)[name]["signed"].items():
+            assert said["journal"]
+            assert signed(tmp_path / name / "studies" / study) == said
+
+
+@pytest.mark.parametrize("study", STARTED)
+def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_path, port, study):
+    bundle, again = tmp_path / f"{study}.zip", tmp_path / "again.zip"
+    said = answers(CONSORTIUM)[f"verify {study}"]
+    require_same_audit(run("audit", "verify", bundle), said)
+    assert refusal(bundle, TrustInputs()) is None
+    run("audit", "export", "--study", study, "--dir", tmp_path / FOUNDER, "-o", again)
+    require_same(run("audit", "verify", again), {key: said[key] for key in ("passed", "rounds", "members")})
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("name", BACKED_UP)
+def test_a_backup_is_restored_with_all_studies(tmp_path, port, name):
+    shutil.rmtree(tmp_path / name)
+    (tmp_path / "passphrase").write_text(PASSPHRASE)
+    lock = "--passphrase-file", tmp_path / "passphrase"
+    run("restore", tmp_path / f"{name}.backup", "--dir", tmp_path / name, *lock)
+    relocate(tmp_path, port, CONSORTIUM)
+    for study, said in answers(CONSORTIUM)[name]["signed"].items():
+        assert set(signed(tmp_path / name / "studies" / study)["journal"]) >= set(said["journal"])
+    require_member(tmp_path, name, without=("state", "last_round"))  # its node finds these when it runs
