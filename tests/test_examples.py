@@ -120,6 +120,7 @@ def test_cox_model_equals_that_of_the_pooled_rows():
     assert lower < 0.6 < upper < 1
 
 
+@pytest.mark.slow
 def test_network_learns_without_pytorch_and_despite_the_byzantine_member(monkeypatch):
     monkeypatch.setitem(sys.modules, "torch", None)
     fed = variables_of("network.py")["fed"]

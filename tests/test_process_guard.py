@@ -88,6 +88,7 @@ def _is_over(pid: int) -> bool:
         return True
 
 
+@pytest.mark.slow
 def test_what_a_file_leaves_is_killed_and_named_and_nothing_else(tmp_path: Path) -> None:
     with started(["sleep", "1001"]) as of_another_run:
         done = _pytest(tmp_path, test_a=CARELESS, test_b=CAREFUL)
@@ -101,12 +102,14 @@ def test_what_a_file_leaves_is_killed_and_named_and_nothing_else(tmp_path: Path)
     assert "1 failed, 2 passed, 2 errors" in done.stdout
 
 
+@pytest.mark.slow
 def test_a_leftover_fails_a_run_of_workers_whose_tests_all_pass(tmp_path: Path) -> None:
     done = _pytest(tmp_path, "-p", "xdist.plugin", "-n", "1", test_a="def test_it(): leave_an_orphan()")
     assert done.returncode == pytest.ExitCode.TESTS_FAILED
     assert "1 passed, 1 error" in done.stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ending", "options"),
     [("SIGINT", ()), ("SIGKILL", ("-p", "xdist.plugin", "-n", "1", "--max-worker-restart", "0"))],

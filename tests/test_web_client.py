@@ -40,6 +40,7 @@ def private_server(tmp_path):
         yield origin.replace("127.0.0.1", "localhost"), tmp_path / "server.pem"
 
 
+@pytest.mark.slow_after_first
 def test_an_authority_in_the_systems_store_is_trusted(post, private_server, monkeypatch) -> None:
     url, certificate = private_server
     with pytest.raises((*WEB_ERRORS, requests.ConnectionError), match="CERTIFICATE_VERIFY_FAILED"):
@@ -52,6 +53,7 @@ def test_an_authority_in_the_systems_store_is_trusted(post, private_server, monk
     assert post(url)["result"] == "0x1"
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE"])
 def test_each_variable_names_an_authority(post, private_server, variable, monkeypatch) -> None:
     url, certificate = private_server

@@ -123,6 +123,7 @@ def test_nothing_with_a_common_name_lands_in_site_packages(wheel: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_the_unpacked_wheel_finds_its_data_contract_migrations_and_families(
     wheel: Path, tmp_path: Path
 ) -> None:

@@ -77,6 +77,8 @@ def test_a_claim_of_negative_information_is_raised_to_the_floor():
     assert relative(found, metric / 4) < 1e-3
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("probes", [None, probes_of(b"seed", D, 4)], ids=["whole", "sketch"])
 def test_sum_after_sum_of_lies_leaves_a_model_with_a_positive_definite_precision(probes):
     rng, model = np.random.default_rng(4), GENESIS

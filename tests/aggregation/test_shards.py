@@ -70,6 +70,8 @@ def test_a_difference_is_read_as_it_was_written(size, bits):
         assert np.array_equal(decode_difference(data, size), values)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("size", SIZES)
 def test_a_damaged_shard_is_refused_or_is_the_spelling_of_other_values(size):
     rng, read = np.random.default_rng(size), 0

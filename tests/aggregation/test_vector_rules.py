@@ -76,6 +76,8 @@ def worst_ratio(values: np.ndarray, found: np.ndarray) -> float:
     return float((errors[wide] / variances[wide]).max(initial=0))
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("rule", WORST)
 def test_no_subset_of_honest_updates_is_far_from_the_result(rule):
     generator = np.random.default_rng(20)

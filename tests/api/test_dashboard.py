@@ -98,6 +98,7 @@ def test_the_error_of_a_day_pools_all_forecasts_that_were_made_for_it(member):
     assert curves(chart)["local"] == pytest.approx([20, 2 * both, 2 * both])
 
 
+@pytest.mark.ci
 @pytest.mark.threat("D4")
 def test_no_other_page_has_a_members_forecasts(member):
     forecast = f"{visits(np.array(KNOWN + 4)) + 10:.0f}.0"
@@ -265,6 +266,7 @@ def test_only_the_member_is_told_which_file_of_forecasts_is_damaged(member):
     assert "round-000009" not in told.text
 
 
+@pytest.mark.slow
 def test_every_page_says_that_a_change_waits(serve_with_room):
     served = serve_with_room
     assert served.client.get("/banner").text.strip() == ""

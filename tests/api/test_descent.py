@@ -121,6 +121,7 @@ def test_there_is_no_model_before_the_last_step(early):
         lf.open(early.directory).predict()
 
 
+@pytest.mark.slow
 def test_during_a_refit_the_finished_model_answers_without_public_intervals(refit):
     found = refit.get("/rounds/latest/coefficients").json()
     assert found["withheld"] == refit.get("/rounds/5/coefficients").json()["withheld"]
@@ -193,6 +194,7 @@ def test_a_member_that_failed_and_stays_is_named_with_the_risk():
     assert line.startswith("Flipper failed the test of fit 1, but could not be left out")
 
 
+@pytest.mark.slow
 def test_the_audit_proves_the_test_and_calls_nobody_a_cheat(refit, tmp_path):
     write_bundle(refit.walk.history(), bundle := tmp_path / "bundle.zip")
     report = verify_bundle(bundle)

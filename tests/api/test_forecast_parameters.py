@@ -46,6 +46,7 @@ def no_fit(monkeypatch):
     monkeypatch.setattr(Member, "forecasts_from", lambda *_: pytest.fail("a model was fitted"))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("query", "rows", "levels"),
     [

@@ -26,6 +26,7 @@ def private(serve):
     return served
 
 
+@pytest.mark.ci
 @pytest.mark.threat("D5")
 def test_every_route_needs_a_key_except_health_and_descriptions(private) -> None:
     paths = {re.sub(r"\{\w+\}", "1", path) for path in private.client.get("/openapi.json").json()["paths"]}
@@ -92,6 +93,7 @@ def test_a_directory_that_is_not_private_stays_open(served) -> None:
     assert stranger.get(served.path + "/rounds/1/updates").status_code == 200
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 @pytest.mark.threat("D5")
 def test_the_own_account_needs_no_key_and_another_one_does(private, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -144,6 +144,7 @@ def test_a_stranger_gets_none_of_it_even_where_all_else_is_open(directory, home)
     assert home.get("/v1/history", headers={"Origin": "https://other.example"}).status_code == 404
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_studys_metrics_go_only_to_keys_for_that_study(tmp_path, walk):
     sites = on_paper(tmp_path)

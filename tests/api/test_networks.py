@@ -77,6 +77,7 @@ def lab(new_lab) -> Lab:
     return found
 
 
+@pytest.mark.slow
 def test_every_route_answers_for_a_network_or_says_why_not(lab):
     known = {"federation": to_hex(lab.walk.federation.contract), "model_hash": to_hex(lab.walk.now.model)}
     known |= {"round_id": 3, "number": 3, "node": FLIPS, "update_id": LATE, "epoch_id": 0}
@@ -155,6 +156,7 @@ def test_weights_that_are_not_here_lead_to_the_audit_and_settings_follow_the_epo
     assert NO_GOSSIP in lab.words("/model?of_round=head")
 
 
+@pytest.mark.slow
 def test_only_a_networks_server_lists_and_has_these_resources(lab, served):
     assert "/rounds/{round_id}/weights" in lab.words("/docs")
     assert "/rounds/{round_id}/weights" not in served.client.get("/docs").text

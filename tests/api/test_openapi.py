@@ -29,11 +29,13 @@ def _operations(document: dict):
             yield path, operation
 
 
+@pytest.mark.slow
 def test_the_committed_description_is_the_present_one() -> None:
     committed = (API / "openapi.json").read_text(encoding="utf-8")
     assert rendered(bare_app()) == committed, "run: python -m ledgerfed_api.describe"
 
 
+@pytest.mark.slow
 def test_the_description_has_every_route_of_the_application_and_no_other() -> None:
     app = bare_app()
     routes = getattr(routing, "iter_route_contexts", iter)(app.routes)  # older FastAPI has a flat list
@@ -48,6 +50,7 @@ def test_the_description_has_every_route_of_the_application_and_no_other() -> No
     } == served
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_committed_examples_are_what_a_server_says() -> None:
     committed = (API / "examples.json").read_text(encoding="utf-8")
@@ -101,6 +104,7 @@ def test_every_reference_leads_somewhere(document: dict) -> None:
     assert [name for name in names if "__" in name] == [], "generated clients fail on two schemas of one name"
 
 
+@pytest.mark.slow
 def test_the_server_serves_its_description_and_no_page_that_loads_from_elsewhere(served) -> None:
     answer = served.client.get("/openapi.json")
     assert answer.json() == json.loads((API / "openapi.json").read_text(encoding="utf-8"))

@@ -186,6 +186,7 @@ def test_only_people_at_the_machine_have_a_report_written(serve):
     assert "/report.pdf" not in Text(served.client.get("/trail").text).links
 
 
+@pytest.mark.slow
 def test_every_link_leads_somewhere_and_nothing_comes_from_elsewhere(show, served):
     data = ("/v1", "/problems", "/healthz", "/readyz", "/metrics", "/openapi.json")
     seen, ahead = set(), ["/"]

@@ -64,6 +64,7 @@ def test_the_resources_name_the_task_and_show_rounds_members_and_models(served):
     assert (model["hash"], model["exchange"]) == (to_hex(walk.now.model), walk.config.exchange)
 
 
+@pytest.mark.slow_after_first
 def test_forecasts_and_risks_get_one_problem(served):
     walk, client = served
     public = (f"/v1/federations/{to_hex(walk.federation.contract)}/{end}" for end in OF_A_RISK_MODEL)
@@ -75,6 +76,7 @@ def test_forecasts_and_risks_get_one_problem(served):
         assert (page.status_code, REFUSED in page.text) == (404, True)
 
 
+@pytest.mark.slow_after_first
 def test_the_pages_name_the_task_and_speak_of_no_other(served):
     _, client = served
     for path in ("/", "/history", "/rounds", "/rounds/2", "/members/1", "/trail"):

@@ -307,6 +307,7 @@ def test_the_newest_bundle_of_the_federation_is_downloaded(serve) -> None:
     assert contract in answer.headers["content-disposition"]
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_payloads_are_not_served(served) -> None:
     digest = served.get("/rounds/1/updates/0").json()["update"]["opening"]["update_hash"]

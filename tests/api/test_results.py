@@ -64,6 +64,7 @@ def words(page):
     return " ".join(unescape(re.sub("<[^>]*>", " ", page.text)).split())
 
 
+@pytest.mark.slow
 def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     study = study_of(finished_walk())
     client, path = serve(finished_walk())
@@ -93,6 +94,7 @@ def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
         assert (problem.status_code, detail in problem.json()["detail"]) == (404, True), problem.text
 
 
+@pytest.mark.slow
 def test_in_the_middle_of_a_plan_the_node_here_tells_who_is_awaited(serve, tmp_path):
     client, path = serve(after(2, walk_of()))
     answer = client.get(f"{path}/results").json()
@@ -108,6 +110,7 @@ def test_in_the_middle_of_a_plan_the_node_here_tells_who_is_awaited(serve, tmp_p
     assert client.get(f"{path}/results").json()["awaited"] is None
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("leaver", "state", "told"),
     [(3, "restarting", "begins again"), (4, "halted", "Harbour left without allowing a restart")],
@@ -120,6 +123,7 @@ def test_a_plan_that_has_lost_a_member_says_what_follows(serve, leaver, state, t
     assert told in words(client.get("/results"))
 
 
+@pytest.mark.slow
 def test_hostile_names_stay_text_and_their_tables_can_be_reached(serve):
     client, path = serve(hostile_walk(), HOSTILE_NAMES)
     for page in map(client.get, ("/", "/results", "/docs")):

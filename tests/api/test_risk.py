@@ -93,6 +93,7 @@ def test_rounds_and_models_are_those_of_newton_steps(clinic):
     assert [(one["node"], one["reason"]) for one in refused] == [(4, "V8:contradicts")]
 
 
+@pytest.mark.slow
 def test_every_resource_that_the_docs_page_links_answers(clinic):
     links = re.findall(r'<a href="([^"]+)">Ask it', clinic.home.get("/docs").text)
     assert any(link.endswith("/validation") for link in links)
@@ -165,6 +166,7 @@ def test_the_model_page_has_the_plots_and_the_figures_of_the_api(clinic):
     assert "has not converged by round 1" in words(clinic.stranger.get("/model?of_round=1"))
 
 
+@pytest.mark.slow
 def test_pages_are_shown_before_the_first_round_and_without_payloads(new_clinic):
     def without_payloads(walk: RiskWalk, store) -> None:
         for blob in walk.blobs.values():
@@ -211,6 +213,7 @@ def test_the_list_on_the_page_leaves_out_known_outcomes_and_says_so(clinic):
     assert re.search(r"007 2026-03-02 06:30 [\d.]+% [\d.]+% to [\d.]+% lactate.last 4.1 \(\+", text)
 
 
+@pytest.mark.slow
 def test_files_are_encoded_again_only_when_they_have_changed(new_clinic, monkeypatch):
     clinic, calls, encode = new_clinic(), count(), WindowStatistics.encode
     before = clinic.home.get("/v1/risks?limit=1")

@@ -43,6 +43,7 @@ def home(node):
         yield client
 
 
+@pytest.mark.slow
 def test_a_doubtful_value_is_named_in_its_row_alone(node, home, tmp_path):
     expected = {"007": "", "<i>8</i>": "", "9": DOUBT, "10": "", "11": ""}
     assert dict(lf.open(node).predict()[["unique_id", "doubts"]].to_numpy()) == expected
@@ -75,6 +76,7 @@ def test_the_cases_own_column_of_such_a_name_stays():
     assert found.to_dict("records") == [{"model": "pump A", "round": 3, "ledgerfed-model": "0xab"}]
 
 
+@pytest.mark.slow
 def test_an_earlier_round_gives_what_it_gave_when_it_was_the_last(node, home, tmp_path):
     then, data = shutil.copytree(node, tmp_path / "then"), remembered(node)
     replace(data, round=1, manifests={"1": data.manifests["1"]}).write(then)

@@ -35,6 +35,7 @@ def test_the_walk_from_the_list_of_federations_to_a_verdict(url: str) -> None:
         assert missing.headers["content-type"] == "application/problem+json"
 
 
+@pytest.mark.slow
 def test_readers_and_the_indexer_do_not_disturb_one_another(serve) -> None:
     served = serve()
     stop = threading.Event()

@@ -6,6 +6,7 @@ import json
 import time
 from dataclasses import asdict, replace
 
+import pytest
 from fastapi.testclient import TestClient
 from support.simulated_federation import write_names
 
@@ -53,6 +54,7 @@ def test_on_contract_2_any_number_of_pauses_is_no_failure() -> None:
     assert failed_rounds(replace(paused, contract_version=2)) == ()
 
 
+@pytest.mark.slow
 def test_names_are_for_readers_and_the_reason_for_the_member_alone(serve) -> None:
     served = serve(hosts="testserver")
     write_names(served.workspace, NAMES)

@@ -78,6 +78,7 @@ def names(client):
     return sorted(item["name"] for item in client.get("/v1/studies").json()["items"])
 
 
+@pytest.mark.slow
 def test_the_list_is_paged_and_says_what_waits_for_this_site(rooted):
     client, items, path = rooted.member(), [], "/v1/studies?limit=2"
     while path:
@@ -206,6 +207,7 @@ def every_path(site, study):
     return [re.sub(r"{(\w+)}", lambda found: values.get(found[1], "1"), path) + query for path in paths]
 
 
+@pytest.mark.slow
 @pytest.mark.threat("D5")
 @pytest.mark.parametrize(
     ("is_private", "other"),
@@ -261,6 +263,7 @@ def test_a_hidden_study_is_refused_in_the_words_of_an_unknown_one_also_at_home(s
         assert (hidden.status_code, hidden.json()["detail"]) == (404, unknown.json()["detail"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_private", [True, False])
 def test_strangers_get_no_study_and_an_earlier_key_gains_none(rooted, is_private):
     if not is_private:

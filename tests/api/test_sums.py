@@ -107,6 +107,7 @@ def test_the_model_stands_in_the_summed_units_and_nobody_reports_on_it(clinics):
         assert (answer.status_code, "standardis" in answer.json()["detail"]) == (404, True)
 
 
+@pytest.mark.slow
 def test_no_page_speaks_of_scores_or_reports(clinics):
     for page in (
         *PAGES,

@@ -210,6 +210,8 @@ class AuditedPlay(CheckedPlay):
         }
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("told", HISTORIES, ids=lambda told: told.__name__)
 def test_contract_and_rules_tell_one_history(told):
     tell(told, AuditedPlay)

@@ -51,6 +51,8 @@ def standings(report):
     }
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", WALKS)
 def test_text_json_and_page_have_the_table_and_the_warning_of_each_task_and_mode(verify, kind):
     (holds, words, expected), report = EXPECTED[kind], verify(history_of(kind))
@@ -67,6 +69,8 @@ def test_text_json_and_page_have_the_table_and_the_warning_of_each_task_and_mode
     assert "computed again from the updates themselves" not in text
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("kind", ["risks", "noise"])
 def test_the_whole_table_stands_on_the_first_page_of_the_pdf(verify, kind, monkeypatch):
     monkeypatch.setattr("reportlab.rl_config.pageCompression", 0)

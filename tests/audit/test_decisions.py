@@ -25,12 +25,14 @@ def shared(monkeypatch, tmp_path):
     return run
 
 
+@pytest.mark.ci
 def test_two_processes_verify_what_one_does(shared, walked):
     alone, together = shared(walked.history())
     assert alone.passed
     assert together == alone
 
 
+@pytest.mark.ci
 def test_the_first_wrong_decision_is_named_whoever_replays_it(shared, begun):
     """A colluding quorum certifies another drift in two rounds."""
 

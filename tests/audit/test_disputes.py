@@ -397,6 +397,8 @@ def test_evidence_that_tells_another_history_is_refused(begun, verify, lie, reas
     assert reason in failure.found
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("where", ["of its own round", "of an aborted round"])
 def test_a_culprit_cannot_be_forgiven(begun, verify, where):
     """The quorum admits the culprit again, or leaves its reputation alone; the replay finds both."""

@@ -65,6 +65,8 @@ def test_an_anchor(verify, third):
     assert verify(walk.history(), TrustInputs(anchors=(anchor,))).passed == (third == THIRD[0])
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("third", THIRD)
 @pytest.mark.parametrize("named", [1, 2])
 def test_a_roster(verify, monkeypatch, third, named):

@@ -18,6 +18,8 @@ from ledgerfed.risk.noise import epsilon_of, noise_terms
 FALSE = Noise("0.1", "1e-06", LEAST_SCALE)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("epsilon", "delta"), [(0.1, 1e-12), (0.1, 1e-3), (8, 1e-6), (32, 1e-12), (32, 1e-3)]
 )

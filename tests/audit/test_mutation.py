@@ -267,6 +267,7 @@ def test_every_kind_of_file_and_field_is_mutated(eventful_bundle):
     assert {mutation.cause for mutation in mutations} >= set(REPAIRED)
 
 
+@pytest.mark.ci
 def test_one_changed_byte_fails_the_digests(torn, tmp_path):
     for mutation in torn.mutations:
         assert failed_step(written(torn.changed(mutation), tmp_path / "torn.zip")) == 1, mutation
@@ -279,6 +280,7 @@ def test_one_changed_byte_fails_when_the_digests_are_recomputed(torn, tmp_path):
             assert failed_step(written(repaired, tmp_path / "torn.zip")) == 2, mutation
 
 
+@pytest.mark.ci
 @pytest.mark.threat("P2")
 def test_one_changed_byte_fails_when_blobs_are_renamed_too(torn, tmp_path):
     for mutation in torn.mutations:

@@ -99,6 +99,8 @@ def test_another_task_keeps_the_format_that_earlier_releases_read(walked, tmp_pa
     assert "has no place" in verify_bundle(tmp_path / "more.zip").verdict
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("rule", NETWORK_RULES)
 def test_both_verifiers_replay_every_rule(verify, rule):
     walk = NetworkWalk(rule=rule)
@@ -206,6 +208,8 @@ def renamed(walk, outcome):
     return replace(outcome, aggregation=replace(outcome.aggregation, rule="median"))
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("lie", "told"), [(reweighted, "the verdict on node"), (remodelled, "model"), (renamed, "aggregation")]
 )
@@ -244,6 +248,7 @@ def test_a_bundle_that_changes_after_it_was_opened_gives_no_shard(history, tmp_p
         shards[min(shards)]
 
 
+@pytest.mark.ci
 def test_shards_count_for_no_limit_and_are_never_held_together(history, tmp_path, monkeypatch):
     def made(number):
         return number.to_bytes(2) * (1 << 16)
@@ -292,6 +297,8 @@ def read_safetensors(data):
     }
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(("asked", "number"), [((), 4), (("--round", "0"), 0), (("--round", "3"), 3)])
 def test_the_auditor_writes_the_weights_of_any_round(walk, bundle, tmp_path, asked, number):
     path = tmp_path / "model.safetensors"
@@ -385,6 +392,8 @@ def test_gossip_and_distillation_are_named_as_not_covered(verify, options, said)
             assert words in text
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("chosen", [(), ("--round", "1")])
 def test_the_exported_weights_of_the_last_round_are_a_subject_of_the_provenance(bundle, tmp_path, chosen):
     last, statement = tmp_path / "last.safetensors", tmp_path / "model.intoto.json"

@@ -29,6 +29,8 @@ def test_the_second_verifiers_arithmetic_is_exact(chosen):
         assert found == [*exact_moves(chosen, column, 20)]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("chosen", CHOSEN[:2], ids=lambda chosen: chosen.name)
 def test_the_state_is_replayed_across_an_aborted_round(verify, chosen):
     tensors = (*TENSORS, Tensor("running_mean", (6,), statistic="mean"))

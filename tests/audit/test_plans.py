@@ -44,6 +44,7 @@ def test_a_plan_with_an_abort_a_fault_a_newcomer_and_a_restart_verifies(tmp_path
     assert any(line.endswith("the plan is finished") for _, line in second)
 
 
+@pytest.mark.ci
 def test_both_verifiers_replay_a_whole_study_to_its_tables(tmp_path):
     walk = study_walk(hidden=False).finish()
     tables = progress_of(walk.standing.model).tables
@@ -72,6 +73,7 @@ def test_both_verifiers_agree_when_a_member_sends_bounded_nonsense(verify, seed)
     assert verify(walk.finish().history()).passed
 
 
+@pytest.mark.ci
 def test_a_hidden_plan_verifies_before_its_first_sum_and_after_its_last(verify):
     walk = PlanWalk(plan_config(hidden=True))
     assert verify(walk.history()).passed

@@ -21,6 +21,8 @@ def bundle_of(walk, directory):
     return directory / "bundle.zip"
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("scheme", WALKS)
 def test_both_verifiers_accept_a_plug_in_and_say_what_they_do_not_know(scheme, tmp_path, monkeypatch):
     bundle = bundle_of(plug_in_walk(scheme), tmp_path)

@@ -118,6 +118,7 @@ def sections(page):
     return found
 
 
+@pytest.mark.ci
 def test_people_read_names_and_reasons_and_what_is_not_proved(report, bundle, walked):
     page = report_page(report, ["North", "South", "Łódź", "Ναύπλιο"])
     said = sections(page)

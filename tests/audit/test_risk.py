@@ -70,6 +70,8 @@ def test_a_changed_payload_is_refused_under_either_name(bundle, tmp_path, change
     assert name.removeprefix(BLOBS) in found.failure.found
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "lie",
     [
@@ -151,6 +153,7 @@ def test_the_page_shows_every_figure_and_says_what_they_are(report):
     assert root.find(".//b") is None
 
 
+@pytest.mark.ci
 def test_the_pdf_draws_the_plots_and_is_the_same_each_time(report, monkeypatch):
     monkeypatch.setattr("reportlab.rl_config.pageCompression", 0)
     page = report_page(report, NAMES)

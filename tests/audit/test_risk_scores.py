@@ -66,6 +66,8 @@ def test_honest_scores_are_confirmed_by_both(verify, tmp_path):
     assert "8 score vectors follow" in second_says(tmp_path, "PASS")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("rules", [None, 7])
 def test_both_confirm_the_scores_of_a_member_that_claims_many_cases(verify, tmp_path, rules):
     class WithLarge(Scoring):
@@ -83,6 +85,8 @@ def test_both_confirm_the_scores_of_a_member_that_claims_many_cases(verify, tmp_
     assert "8 score vectors follow" in second_says(tmp_path, "PASS")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("V2")
 @pytest.mark.parametrize("liars", [COMMITTEE, (0, 1)])
 def test_a_committee_that_gives_all_weight_to_flipped_outcomes_is_refused_by_both(liars, tmp_path):
@@ -106,6 +110,7 @@ def test_both_have_the_same_tolerance(verify, off, passes):
     assert (report.passed, report.false_scorers) == (passes, {})
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V2")
 def test_a_tolerated_liar_is_named_and_the_history_holds(verify, tmp_path):
     report = verify(played(2, liars=(1,), lie=only_the_flipper))
@@ -161,6 +166,7 @@ def edge_of(is_below, low, high):
     return low, high
 
 
+@pytest.mark.ci
 def test_a_threshold_that_another_machine_rounds_the_other_way_refuses_nobody(tmp_path, monkeypatch):
     walk = Scoring()
     walk.seal()

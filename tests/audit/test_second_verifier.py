@@ -79,6 +79,7 @@ def test_each_question_that_it_leaves_open_is_named(bundle, history):
     assert skipped[3:] == [second_verifier().LEFT_OPEN_OF_FORECASTS, *second_verifier().LEFT_OPEN]
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_it_runs_alone_on_the_bundle_of_the_demonstration(demonstration):
     bundle = Path(demonstration[1]["bundle"])

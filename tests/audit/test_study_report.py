@@ -36,6 +36,7 @@ def changed(name, **changes):
     return shown_table(found.analysis, {**found.table, **changes}, finished_walk().config.plan, {})
 
 
+@pytest.mark.ci
 def test_text_json_page_and_pdf_have_the_tables_that_were_certified(verify):
     walk = finished_walk()
     report, study = verify(walk.history()), study_of(walk)
@@ -60,6 +61,7 @@ def test_a_bundle_that_fails_shows_no_results(verify):
     assert "Table 1" not in report_page(report)
 
 
+@pytest.mark.ci
 @pytest.mark.integration  # a search for fonts may start fc-list
 @pytest.mark.filterwarnings("ignore:.*font")
 def test_hostile_names_stay_text_in_page_plots_and_pdf(verify):

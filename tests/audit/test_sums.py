@@ -166,6 +166,7 @@ SECOND_OPINIONS = {
 }
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H2", "H3", "H4", "H5")
 @pytest.mark.parametrize(("lie", "step", "why"), LIES, ids=[lie.__name__ for lie, *_ in LIES])
 def test_a_whole_lying_committee_is_refused_by_both_verifiers(verify, tmp_path, lie, step, why):
@@ -189,6 +190,8 @@ def remodelled(outcome):
     return replace(outcome, model=replace(outcome.model, theta=replace(theta, values=values)))
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("lie", "what"),
     [

@@ -98,6 +98,7 @@ def url(authority: Authority) -> Iterator[str]:
         server.shutdown()
 
 
+@pytest.mark.ci
 def test_an_archive_comes_with_a_time_stamp_that_is_verified_offline(
     demonstration: tuple[Path, dict], authority: Authority, url: str, tmp_path: Path
 ) -> None:

@@ -462,6 +462,8 @@ def favoured(outcome):
     return replace(outcome, reputations=(replace(first, quarantined_until=9), *rest))
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("R6")
 @pytest.mark.parametrize("lie", [reweighted, expelled, remodelled, favoured])
 def test_a_quorum_that_certifies_another_outcome_is_found_by_the_replay(begun, verify, lie):

@@ -32,6 +32,7 @@ def signed(server: DevnetServer, index: int) -> list[bytes]:
     ]
 
 
+@pytest.mark.slow
 def test_clients_that_send_at_the_same_time_all_get_their_receipts(server: DevnetServer) -> None:
     def client(index: int) -> list[int]:
         web3 = Web3(HTTPProvider(server.url))
@@ -66,6 +67,7 @@ def test_one_unlocked_account_used_by_many_clients_never_repeats_a_nonce(server:
     assert web3.eth.get_transaction_count(web3.eth.accounts[0]) == CLIENTS * SENDS
 
 
+@pytest.mark.slow
 def test_threads_without_http_may_share_a_chain(server: DevnetServer) -> None:
     web3 = Web3(HTTPProvider(server.url))
 

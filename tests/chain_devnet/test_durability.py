@@ -39,6 +39,7 @@ def run(*options: str) -> subprocess.CompletedProcess[str]:
     return finished([sys.executable, "-m", "chain_devnet", *options])
 
 
+@pytest.mark.slow
 def test_what_was_acknowledged_survives_kill_nine(
     tmp_path: Path, artifact: dict[str, Any], deploy: Any
 ) -> None:
@@ -63,6 +64,7 @@ def test_what_was_acknowledged_survives_kill_nine(
         assert head["parentHash"] == receipt["blockHash"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_the_program_ends_cleanly_on_a_signal(tmp_path: Path, number: int) -> None:
     with program("--dir", str(tmp_path), "--block-time", "0.05") as (process, url):
@@ -72,6 +74,7 @@ def test_the_program_ends_cleanly_on_a_signal(tmp_path: Path, number: int) -> No
         assert process.wait(timeout=PATIENCE) == 0
 
 
+@pytest.mark.slow
 def test_the_program_prints_where_it_is_and_whose_keys_are_public(tmp_path: Path) -> None:
     with program("--in-memory") as (process, url):
         assert process.stdout is not None
@@ -82,6 +85,7 @@ def test_the_program_prints_where_it_is_and_whose_keys_are_public(tmp_path: Path
         assert "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80" in lines[1]
 
 
+@pytest.mark.slow
 def test_a_port_in_use_is_one_clear_line() -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         ended = run("--in-memory", "--port", str(taken.getsockname()[1]))

@@ -162,6 +162,7 @@ def copy(source: Path, target: Path) -> Path:
     return target
 
 
+@pytest.mark.slow
 def test_a_log_cut_off_anywhere_gives_an_earlier_whole_block(
     tmp_path: Path, history: tuple[Path, Path, list[tuple[int, bytes]]]
 ) -> None:

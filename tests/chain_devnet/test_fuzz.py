@@ -410,6 +410,7 @@ def test_http_answers_anything(server: DevnetServer, bodies: list[Any]) -> None:
             assert reply.status_code == 204 or sound(reply.content)
 
 
+@pytest.mark.slow
 @settings(max_examples=25, suppress_health_check=EXAMPLES_SHARE_A_CHAIN)
 @given(frames=st.lists(st.one_of(st.binary(max_size=60), values, mutated_calls()), min_size=1, max_size=5))
 def test_a_websocket_answers_any_frame(server: DevnetServer, frames: list[Any]) -> None:

@@ -128,6 +128,7 @@ def sealed(
     )
 
 
+@pytest.mark.slow
 def test_a_follower_takes_a_long_chain_and_hands_over_what_waits() -> None:
     with sealed() as source, sealed(index=None) as follower:
         chain, behind = source.chain, follower.chain

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 import rlp
 from eth_hash.auto import keccak
 from trie import HexaryTrie
@@ -61,6 +62,7 @@ def test_a_proof_of_an_old_block_still_holds(web3: Web3, contract: Any) -> None:
         assert rlp.decode(slot) == bytes([number])
 
 
+@pytest.mark.slow
 def test_the_header_hash_and_roots_follow_from_what_the_server_says(
     web3: Web3, server: DevnetServer, contract: Any
 ) -> None:

@@ -115,6 +115,7 @@ def test_web3_batches_work(web3: Any) -> None:
     assert (block["number"], balance) == (0, 10_000 * 10**18)
 
 
+@pytest.mark.slow
 def test_lists_nested_without_end_in_a_transaction_are_refused(chain: Chain) -> None:
     nested = b"\xc0"
     for _ in range(20_000):
@@ -130,6 +131,7 @@ def rlp_list(payload: bytes) -> bytes:
     return bytes([0xF7 + len(length)]) + length + payload
 
 
+@pytest.mark.slow
 def test_a_contract_that_calls_itself_without_end_is_stopped(server: DevnetServer) -> None:
     # CALL(gas, address, 0, 0, 0, 0, 0) to itself: 1024 frames deep or until the gas is gone.
     loop = bytes.fromhex("5f5f5f5f5f305af100")

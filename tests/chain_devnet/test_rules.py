@@ -51,6 +51,7 @@ def import_all(server: DevnetServer, web3: Web3) -> Verifier:
     return verifier
 
 
+@pytest.mark.slow
 def test_py_evms_own_chain_accepts_every_block(web3: Web3, server: DevnetServer, contract: Any) -> None:
     contract.functions.put(3, "x").transact({"from": web3.eth.accounts[1]})
     contract.functions.put(13, "x").transact({"from": web3.eth.accounts[1], "gas": 90_000})

@@ -172,6 +172,7 @@ def calls(chain: Populated) -> dict[str, list[list[Any]]]:
     }
 
 
+@pytest.mark.slow
 def test_every_method_answers_as_specified(populated: Populated) -> None:
     wanted = calls(populated)
     specified = {name for name in METHODS if not name.startswith(VERBS)}

@@ -248,6 +248,7 @@ def test_a_call_is_traced_on_a_changed_state(web3: Web3, adder: Any) -> None:
     assert int(changed["returnValue"], 16) == 123
 
 
+@pytest.mark.slow
 def test_a_trace_that_is_too_long_is_refused(web3: Web3, adder: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("chain_devnet.tracing.MAX_TRACE_BYTES", 500_000)
     monkeypatch.setattr("chain_devnet.tracing.MAX_FRAMES", 1)

@@ -190,6 +190,7 @@ def test_the_estimated_gas_is_enough_and_tight(web3: Web3, contract: Any, artifa
     assert web3.eth.estimate_gas({"from": sender, "to": web3.eth.accounts[3], "value": 1}) == 21_000
 
 
+@pytest.mark.slow
 def test_the_estimate_allows_for_the_gas_that_a_nested_call_may_not_take(web3: Web3, contract: Any) -> None:
     # A call gets at most 63/64 of the gas that is left (EIP-150), so more must be offered than is used.
     nested = contract.functions.put_many_by_call(400)
@@ -208,6 +209,7 @@ def test_an_estimate_runs_in_the_block_that_the_transaction_would_be_in(web3: We
         contract.functions.after(head).call()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("method", ["eth_call", "eth_estimateGas", "eth_createAccessList", "debug_traceCall"])
 def test_code_that_never_ends_is_stopped(web3: Web3, method: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("chain_devnet.rpc.states.CALL_SECONDS", 0.2)
@@ -346,6 +348,7 @@ def test_waiting_transactions_cannot_spend_the_same_money_twice(web3: Web3, serv
         web3.eth.send_raw_transaction(signed(web3, server, value=6_000 * 10**18))
 
 
+@pytest.mark.slow
 def test_many_raw_transactions_share_a_block_and_bad_ones_do_no_harm(
     web3: Web3, server: DevnetServer
 ) -> None:

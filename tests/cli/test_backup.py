@@ -147,6 +147,7 @@ def founder(home: Path) -> Iterator[tuple[Path, JsonRpc]]:
         yield home, JsonRpc(chain.url)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_founder_takes_its_decisions_and_the_running_chain_along(founder: tuple[Path, JsonRpc]) -> None:
     home, chain = founder
@@ -171,6 +172,7 @@ def test_a_founder_takes_its_decisions_and_the_running_chain_along(founder: tupl
     _says(called("restore", str(file), "--dir", str(new), "--data", "a.csv"), 2, "for partners")
 
 
+@pytest.mark.slow
 def test_a_backup_under_a_passphrase_shows_nothing_and_restores_all(home: Path) -> None:
     words, new = home.parent / "words", home.parent / "new"
     words.write_text("Grüße aus dem Süden\r\n", "utf-16")
@@ -190,6 +192,7 @@ def test_a_backup_under_a_passphrase_shows_nothing_and_restores_all(home: Path) 
     assert None not in (last_backup(home), last_backup(new))
 
 
+@pytest.mark.slow
 def test_a_wrong_passphrase_is_told_from_a_damaged_file_and_leaves_nothing_behind(home: Path) -> None:
     file, right = home.parent / "backup", {VARIABLE: "right"}
     (home / "large").write_bytes(os.urandom(2 * PIECE_BYTES))

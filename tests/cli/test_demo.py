@@ -91,6 +91,7 @@ def test_the_released_errors_of_single_models_are_those_of_80fc69b(demonstration
     assert errors["global"] != errors["personal"]  # they rest on today's global model
 
 
+@pytest.mark.slow
 def test_the_bundle_verifies_in_another_process_and_the_report_is_a_page_too(
     demonstration: Demonstration, tmp_path: Path
 ) -> None:
@@ -118,6 +119,7 @@ def test_its_rounds_can_be_read_when_the_chain_is_gone(demonstration: Demonstrat
         assert find_federation(connection, contract) is not None
 
 
+@pytest.mark.slow
 def test_a_report_comes_with_the_archive_that_proves_it(demonstration: Demonstration, tmp_path: Path) -> None:
     directory, document = demonstration
     ended = ledgerfed("audit", "report", "--dir", str(directory), "-o", str(tmp_path / "r.pdf"), "--json")
@@ -140,6 +142,7 @@ def test_a_report_comes_with_the_archive_that_proves_it(demonstration: Demonstra
     assert not (tmp_path / "new.txt.zip").exists()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("P3")
 def test_every_block_of_an_archive_is_looked_up_on_a_chain_that_the_auditor_trusts(
     demonstration: Demonstration,
@@ -163,6 +166,7 @@ def test_every_block_of_an_archive_is_looked_up_on_a_chain_that_the_auditor_trus
     assert "the hash of block" in made_up.document["verdict"]
 
 
+@pytest.mark.slow
 def test_a_report_from_a_chain_that_proves_nothing_says_so(
     demonstration: Demonstration, tmp_path: Path
 ) -> None:

@@ -39,6 +39,7 @@ def test_joining_comes_near_pooling_and_pays_without_labs_too(demonstration: Dem
     assert loss["federated"][risk["without_labs"][0]] < loss["local"][risk["without_labs"][0]]
 
 
+@pytest.mark.slow
 def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demonstration) -> None:
     directory, risk = demonstration[0], demonstration[1]["risk"]
     before = Path(risk["bundle"]).read_bytes()
@@ -59,6 +60,7 @@ def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demons
     assert "clinic-6" in Path(risk["report"]).read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_a_damaged_bundle_is_not_replaced_but_fails_the_run(
     demonstration: Demonstration, tmp_path: Path
 ) -> None:

@@ -66,6 +66,7 @@ def test_unknown_data_name_the_known_ones(tmp_path: Path) -> None:
     assert not (tmp_path / "e").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_an_interrupt_ends_without_a_traceback_and_leaves_nothing_torn(tmp_path: Path) -> None:
     command = [*PROGRAM, "evaluate", "heart-rates", "--dir", str(tmp_path), "--workers", "2"]

@@ -29,7 +29,7 @@ CHAINS = {
 }
 
 
-@pytest.fixture(params=["devnet", "anvil"])
+@pytest.fixture(params=[pytest.param("devnet", marks=pytest.mark.ci), "anvil"])
 def chain_url(request: pytest.FixtureRequest) -> Iterator[str]:
     with CHAINS[request.param]() as url:
         yield url
@@ -81,6 +81,7 @@ def _blocks(url: str) -> Iterator[threading.Event]:
         miner.join()
 
 
+@pytest.mark.ci
 def test_a_round_is_certified_although_all_nodes_were_killed_in_the_middle_of_it(tmp_path: Path) -> None:
     """They start so late in the window that nodes which had run all the time would wait for nobody."""
     with (

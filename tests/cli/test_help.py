@@ -15,6 +15,7 @@ NOT_FOR_AUDITORS = ("web3", "eth_account", "statsmodels", "scipy", "sqlalchemy",
 NOT_FOR_NODES = ("web3", "requests", "statsmodels", "scipy", "pandas", "fastapi", "eth")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("program", "unwanted"),

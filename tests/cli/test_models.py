@@ -57,6 +57,7 @@ def models(*arguments):
     return ended.document
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("plugins")
 def test_every_family_is_listed_and_a_broken_plugin_stops_nothing():
     listed = {one["name"]: one for one in models()["families"]}
@@ -83,6 +84,7 @@ def test_added_models_are_listed_with_whether_they_are_installed(tmp_path, monke
     assert "BROKEN: LEDGERFED_MODEL=shops.csv is no Python file" in called("models").out
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("plugins")
 def test_a_table_shows_the_family_of_all_members_and_those_of_single_ones():
     given = "--family", "mine", "--family", f"{NAMES[0]}=theta", "--family", f"{NAMES[1]}=auto"
@@ -92,6 +94,7 @@ def test_a_table_shows_the_family_of_all_members_and_those_of_single_ones():
     assert (chosen[NAMES[0]], chosen[NAMES[2]], len(chosen[NAMES[1]])) == (["theta"], ["mine"], 1)
 
 
+@pytest.mark.slow
 def test_the_family_changes_the_forecasts_of_simulate():
     def forecasts(name):
         ended = called("simulate", "shops.csv", "--horizon", "2", "--rounds", "1", "--family", name, "--json")

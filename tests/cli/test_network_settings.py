@@ -67,6 +67,7 @@ def refusal(line: str) -> str:
     return ended.err
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_settings_that_init_writes_give_the_same_model_from_any_folder(monkeypatch) -> None:
     Path("elsewhere").mkdir()

@@ -185,6 +185,7 @@ def test_a_chain_that_is_away_is_waited_for(tmp_path: Path) -> None:
         assert [line["event"] for line in second.said].count("waiting") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [0.0, 0.12, 0.18])
 def test_ctrl_c_while_links_are_opened_leaves_none_half_open(home: Path, seconds: float) -> None:
     nowhere = f"http://127.0.0.1:{reserved_port()}"
@@ -207,6 +208,7 @@ def test_a_node_does_not_go_over_to_another_federation(home: Path) -> None:
     _says(_up(home), 2, "has signed for another federation", "--dir")
 
 
+@pytest.mark.slow
 def test_a_second_process_for_the_same_node(founded: Federation, home: Path, tmp_path: Path) -> None:
     first = founded.start(0)
     try:

@@ -76,6 +76,7 @@ def table(path, names, scale=1.0):
     return str(path)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_names_stay_text_from_the_table_to_terminal_workbook_and_picture(tmp_path, monkeypatch):
     install_only(monkeypatch)

@@ -65,6 +65,7 @@ def test_nobody_changes_a_federation_that_was_founded_closed(members: Federation
         assert (refused.code, "nobody can join" in refused.err) == (5, True)
 
 
+@pytest.mark.slow
 def test_an_epoch_that_cannot_be_is_refused_before_anything_is_sent(
     members: Federation, tmp_path: Path
 ) -> None:

@@ -115,6 +115,7 @@ def test_no_command_writes_over_a_modality_that_the_settings_name() -> None:
     assert "never written over" in refusal("backup patients.csv")
 
 
+@pytest.mark.slow
 def test_simulate_compares_members_and_writes_the_ranked_cases() -> None:
     sites = [tables(site) for site in range(4)]
     outcomes = (site["outcomes"].head(100).assign(ward=f"w{k}") for k, site in enumerate(sites))

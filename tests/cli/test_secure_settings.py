@@ -86,6 +86,7 @@ def test_updates_are_open_unless_the_founder_chooses_and_init_recommends_sums_fo
     assert not any("recommend" in note for note in lf.init(TABLE, target="visits", file="shop.toml"))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("members", "holders", "least"), [(4, 4, 3), (6, 6, 3), (7, 7, 5), (20, 7, 5)])
 def test_seven_members_hold_the_shares_and_fewer_are_told_what_is_left(members, holders, least) -> None:
     said = run(f"{SECURE} --members {members}").out
@@ -104,6 +105,7 @@ def test_forecasts_take_the_mode_and_its_settings_from_python_too() -> None:
     assert (len(shown["committee"]), shown["min_updates"], shown["privacy"]["min_cases"]) == (10, 9, 40)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
@@ -123,6 +125,7 @@ def test_a_mistake_in_the_settings_gets_one_line(old: str, new: str, words: str)
     assert words in refusal("config show")
 
 
+@pytest.mark.slow
 def test_an_epsilon_asks_for_sums_with_noise_and_partners_read_the_same_terms() -> None:
     assert "epsilon 4 and delta" in run(f"{INIT} --epsilon 4 --members 12").out
     edit('delta = "auto"', "delta = 1e-7")
@@ -191,6 +194,7 @@ def test_the_invitation_names_the_mode() -> None:
     assert not Invitation.from_text(lf.invite("south")).is_secure
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("lie", ["open terms", "open file", "fewer holders", "one pass"])
 def test_a_partner_refuses_a_federation_that_hides_less_than_it_was_told(lie: str, monkeypatch) -> None:
     secure = decided()

@@ -118,6 +118,7 @@ def test_what_goes_wrong_in_the_server_is_a_line_of_json(tmp_path: Path) -> None
     }
 
 
+@pytest.mark.slow
 def test_a_nodes_page_opens_beside_it_and_ends_with_it(
     demonstration: Demonstration, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -168,6 +169,7 @@ def test_a_page_that_nobody_opens_starts_no_server(
         time.sleep(2 * serve.ASKED_SECONDS)
 
 
+@pytest.mark.slow
 def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_back(
     demonstration: Demonstration, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -230,6 +232,7 @@ def test_an_empty_postgresql_index_fills_itself_from_the_chain(
             until(lambda: client.get(path).json().get("round", {}).get("model") == last["model_hash"])
 
 
+@pytest.mark.slow
 def test_the_overview_of_the_demonstration_draws_the_forecasts_that_it_printed(
     demonstration: Demonstration, client: httpx.Client
 ) -> None:

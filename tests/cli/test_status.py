@@ -36,6 +36,7 @@ def test_a_directory_without_a_node_is_named(tmp_path: Path) -> None:
     assert (ended.code, "no node has been started" in ended.err, list(tmp_path.iterdir())) == (4, True, [])
 
 
+@pytest.mark.slow
 def test_single_points_of_failure_are_listed_until_they_are_mended(tmp_path: Path) -> None:
     with DevnetServer(None, block_time=0.2) as chain:
         members = Federation(chain.url, tmp_path)

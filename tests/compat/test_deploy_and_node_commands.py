@@ -62,6 +62,7 @@ def write_panel(path: Path) -> None:
     path.write_text("\n".join(["time,riders,weather/weather_rain,calendar/holiday", *rows[-200:]]))
 
 
+@pytest.mark.ci
 def test_a_node_takes_part_without_new_rows_and_its_directory_is_audited(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -56,6 +56,7 @@ def test_ownership_changes_hands_in_two_steps(members: Members) -> None:
     assert (today.code, "deprecated" in today.err) == (4, False), "a directory with a key is a node's"
 
 
+@pytest.mark.ci
 def test_an_epoch_is_checked_announced_and_opened(members: Members) -> None:
     def epoch(command: str, change):
         following = members.altered(Path("next.json"), change)

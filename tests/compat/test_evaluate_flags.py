@@ -35,6 +35,7 @@ def own_path(monkeypatch):
     monkeypatch.setattr(sys, "path", list(sys.path))
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_old_flags_run_without_the_extra_and_check_figures(tmp_path, monkeypatch):
     for name in ("lightgbm", "statsforecast"):  # worker processes inherit the path

@@ -70,6 +70,7 @@ def test_a_client_is_read_from_the_keys_of_own():
         own_client({}, (), file, "network")
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_a_network_is_proposed_settled_and_trained(tmp_path):
     source = f"import sys\nsys.path.insert(0, {str(Path(__file__).parents[1])!r})\n"

@@ -19,6 +19,7 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Path("password").write_text("correct horse\nthe second line does not count\n")
 
 
+@pytest.mark.ci
 def test_a_new_key_is_private_hard_to_guess_at_and_never_overwritten() -> None:
     made = called("key", "new", "keys/north.json", "--password-file", "password", "--json")
     path = Path("keys/north.json")

@@ -57,11 +57,13 @@ def test_a_network_with_faults_delivers_the_same_messages(tmp_path):
     require_as_released("network", tmp_path)
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_a_gateway_moves_the_contract_with_calls_that_name_only_the_round(tmp_path):
     require_as_released("gateway", tmp_path)
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_a_bundle_is_verified_read_and_written_with_separate_certificates(tmp_path, demonstration):
     shutil.copy(demonstration[1]["bundle"], tmp_path / "bundle.zip")
@@ -87,6 +89,7 @@ class LeastSquares(ledgerfed.Fitted):
         return design.X @ self.theta
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_agents_with_benches_certify_rounds_with_families_of_both_releases(tmp_path):
     require_as_released("rounds", tmp_path, last_family=OnlyOneStep())

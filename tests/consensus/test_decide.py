@@ -376,6 +376,7 @@ def wild_updates(draw, scene):
     return replace(update, bits=16, **{k: v for k, v in change.items() if k not in kept})
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N11")
 @given(st.data())
 @pytest.mark.integration

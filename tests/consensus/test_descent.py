@@ -104,6 +104,8 @@ def assert_any_fit_ends_alike_in_both_verifiers(config, random):
     assert model == result.model.hash()
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("ridge", ["auto", "0", "1e-9", "1e99"])
 @pytest.mark.parametrize("intercepts", INTERCEPTS)
 def test_extreme_totals_votes_and_sizes_give_provable_bounds_and_a_model(intercepts, ridge):
@@ -147,6 +149,7 @@ def test_a_configuration_that_no_fit_could_follow_is_refused(change, why):
         replace(CONFIG, **change)
 
 
+@pytest.mark.ci
 def test_a_large_narrow_federation_ends_within_two_percent_of_the_pooled_fit():
     basis, members = cohorts(*sites(4, 6000, 20), nonlinear=False)
     named = {f"site {k}": cohort for k, cohort in enumerate(members)}
@@ -160,6 +163,7 @@ def test_a_large_narrow_federation_ends_within_two_percent_of_the_pooled_fit():
     assert np.linalg.norm(found - pooled) <= 0.02 * np.linalg.norm(pooled)
 
 
+@pytest.mark.ci
 def test_a_rare_factor_gets_its_effect():
     outcomes, modalities = sites(4, 2000, 20)
     random = np.random.default_rng(20)

@@ -221,6 +221,7 @@ def test_too_few_that_may_be_heard_abort_the_round(small):
         told.outcome()
 
 
+@pytest.mark.ci
 @given(st.data())
 @pytest.mark.integration
 def test_no_decision_rests_on_a_removed_validator(scene, data):

@@ -118,6 +118,7 @@ def test_v6_n4_the_base_model_with_noise_is_refused_up_to_the_limit_and_the_verd
         assert near == (expected is Reason.BASE_COPY)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N3")
 def test_v6_a_copier_who_repeats_its_copy_never_outlives_the_memory_of_its_victim(strict):
     """The victim shows its data in round 1 and is away for longer than the memory of four rounds."""
@@ -150,6 +151,7 @@ def test_v6_a_copy_is_remembered_as_its_authors(strict):
     assert [p.index for p in past_updates(copied.config, rounds, payloads, 5)] == list(range(8))
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N3")
 def test_v6_whoever_showed_other_data_before_yields_to_the_one_it_copied_from_an_aborted_round(strict):
     """The better reputation does not help: no panel changes into what another node just opened."""

@@ -195,6 +195,8 @@ def test_v5_coefficients_beyond_the_norm_bound_are_refused(scene, disguised):
     assert reason(scene.send(3, near), 3) is not Reason.OUT_OF_RANGE
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("N11")
 @pytest.mark.parametrize("spread", [(EXPONENT_MIN,) * 3, (EXPONENT_MAX,) * 3, (-24, 40, 0), (40, -24, 40)])
 @pytest.mark.parametrize("z", [(-(1 << 15),) * 3, ((1 << 15) - 1, -(1 << 15), 1), (0, 0, 0)])

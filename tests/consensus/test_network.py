@@ -112,6 +112,8 @@ def test_three_updates_still_meet_a_rule_that_tolerates_one():
     assert outcome.model.contributors == 2
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("W1")
 @pytest.mark.parametrize("attacker", [SignFlipper, LabelFlipper])
 @pytest.mark.parametrize("third", [TinyClient, Away])
@@ -126,6 +128,7 @@ def test_a_byzantine_member_of_four_is_refused_though_it_lies_and_an_honest_one_
     assert accuracy(vector(run)) > 0.85
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("same_test_set", "rounds"), [(False, 50), (True, 3)])
 def test_members_with_unlike_data_keep_their_names(same_test_set, rounds):
     shares = [(0.8, 0.1, 0.1), (0.1, 0.8, 0.1), (0.1, 0.1, 0.8), (0.5, 0.5, 0)]

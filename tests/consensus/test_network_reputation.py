@@ -114,6 +114,7 @@ def recall(run, label):
     return (forward(parameters, generated(999, 200, [label])[0])[1].argmax(axis=1) == label).mean()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("W6")
 @pytest.mark.parametrize("rider", [Noise, Replay])
 def test_a_free_rider_has_no_weight_and_loses_its_influence(rider):
@@ -165,6 +166,7 @@ def test_a_model_remembers_its_last_steps():
     assert parts[4].steps[:2] == parts[3].steps[1:]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("limits", [None, EARLIER])
 def test_the_sole_holder_of_a_class_is_admitted_and_its_class_is_learned(limits):
     clients = [Honest(9, rows=160, classes=[4]), *honest(3, rows=160, classes=range(4))]
@@ -200,6 +202,7 @@ def test_a_claim_does_not_switch_the_harm_gate_off(limits, reason):
     assert outcome.verdicts[3].reason is reason
 
 
+@pytest.mark.ci
 @pytest.mark.threat("W1")
 def test_a_reversed_update_is_not_taken_for_that_of_an_unlike_member():
     outcomes = played([*honest(7), Reversed(7)], 8)[1]
@@ -235,6 +238,7 @@ def test_an_agreed_giant_is_not_clipped_and_has_a_third_of_the_weight():
     assert weights()[0] < 1 / 8
 
 
+@pytest.mark.ci
 @pytest.mark.threat("W2")
 def test_an_agreed_giant_that_harms_the_others_counts_as_two_members():
     clients = [*honest(7, rows=20), WrongLabels(7, rows=800)]

@@ -52,6 +52,7 @@ def declaring(**values):
     return lambda update, _: replace(update, summary=replace(update.summary, **values))
 
 
+@pytest.mark.ci
 def test_honest_steps_are_admitted_before_and_after_convergence_and_agreeing_scorers_are_heard(tasks):
     run = run_of(tasks)
     outcomes = [run.play() for _ in range(7)]

@@ -45,6 +45,7 @@ def weights(run):
     return np.array([verdict.weight / ONE for verdict in run.last.verdicts])
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "sizes", [(1200, 60, 50, 70, 60), (3000, 1500, 400, 300, 200, 150, 100, 100, 80, 60)]
 )
@@ -55,6 +56,7 @@ def test_the_rows_of_large_honest_sites_count_and_did_not_before(sizes):
     assert before < 0.4
 
 
+@pytest.mark.ci
 def test_a_large_site_with_another_event_rate_keeps_its_reputation_and_lost_it_before():
     tasks = hospitals((4000, *[150] * 9), shift=0.8)
     now, before = played(tasks, 6), played(tasks, 6, rules=None)
@@ -83,6 +85,7 @@ class Claiming:
         return self.honest.scores(index, given, held)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N19")
 @pytest.mark.parametrize("members", [5, 12])
 @pytest.mark.parametrize("bias", [0.0, 0.5, 3.0])
@@ -102,6 +105,7 @@ def test_a_claim_so_large_that_its_usual_weight_rounds_to_zero_counts_for_nothin
     assert weights(played([Claiming(honest[0], 200_000, 3.0), *honest[1:]], 1))[0] == 0
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N19")
 def test_n19_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reputation():
     first, *others = hospitals((2000, *[150] * 8))
@@ -110,6 +114,8 @@ def test_n19_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reput
     assert run.reputations[0].trainer.value < run.config.genesis_reputation.trainer.value
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("N19")
 @pytest.mark.parametrize("members", [6, 12])
 def test_both_verifiers_bound_the_move_alike_and_cut_the_member_that_pulls(members):

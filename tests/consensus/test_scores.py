@@ -133,6 +133,7 @@ def lied_about(draw, inputs):
     return said(given_, spoken, reputations), faulty
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V2")
 @given(st.data())
 @settings(max_examples=4 * settings.default.max_examples)
@@ -153,6 +154,8 @@ def test_v2_f_liars_never_leave_the_honest_range_whatever_anybodys_reputation(in
             assert median >= min(honest)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("V2")
 @pytest.mark.parametrize("f", [1, 2])
 @pytest.mark.parametrize("lie", [-ONE, ONE])

@@ -43,6 +43,8 @@ def limited(scene, **limits):
     return Likeness(config)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("bits", [(14, 1), (6, 5), (20, 20), (9, 1)])
 @pytest.mark.parametrize("distance", [0, ONE // 1024, ONE // 256, ONE // 16, ONE, 64 * ONE])
 def test_many_updates_show_the_data_that_they_show_one_by_one(scene, shown, bits, distance):

@@ -108,6 +108,7 @@ def test_a_fixed_plan_asks_for_its_sums_in_turn_and_refuses_others():
         replay(OPEN, (*done, first))
 
 
+@pytest.mark.ci
 def test_both_modes_certify_the_exact_totals_and_the_members_votes():
     found = []
     for hidden in (False, True):
@@ -152,6 +153,8 @@ def test_an_entry_of_a_member_of_size_zero_is_not_in_the_sum(hidden):
     assert (outcome.sums.roster, outcome.verdicts[4].reason) == ((0, 1, 2, 3), Reason.OFF_ROSTER)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @both_modes
 def test_a_proven_fault_is_charged_and_the_member_stays_in_every_sum(hidden):
     walk = PlanWalk(plan_config(hidden=hidden))
@@ -163,6 +166,8 @@ def test_a_proven_fault_is_charged_and_the_member_stays_in_every_sum(hidden):
     assert decide(scored(walk)).verdicts[4].admitted
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @both_modes
 def test_a_finished_plan_certifies_nothing_more(hidden):
     walk = PlanWalk(plan_config(hidden=hidden)).finish()

@@ -85,6 +85,7 @@ def proposed(sites):
     return sites
 
 
+@pytest.mark.ci
 def test_a_proposal_hides_updates_and_says_so_and_what_all_will_see(sites):
     said = typed(
         sites, "north", f"study propose visits {TABLES}/north.csv --target visits --purpose Plan"
@@ -99,6 +100,7 @@ def test_a_proposal_hides_updates_and_says_so_and_what_all_will_see(sites):
         assert words in said
 
 
+@pytest.mark.ci
 def test_a_written_file_signs_nothing_and_is_proposed_as_edited(sites, tmp_path):
     file = tmp_path / "visits.toml"
     line = f"study propose visits {TABLES}/north.csv --target visits --privacy open --write {file}"
@@ -133,6 +135,7 @@ def test_a_wrong_proposal_gets_its_remedy_and_leaves_nothing(sites, options, wor
     assert not lf.consortium(sites.home("north")).studies
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("answer", "part"), [(None, "asked"), ("\n", "asked"), ("y\n", "approved")])
 def test_approve_shows_the_study_and_signs_only_after_a_yes(proposed, monkeypatch, answer, part):
     terminal = io.StringIO(answer)
@@ -144,6 +147,7 @@ def test_approve_shows_the_study_and_signs_only_after_a_yes(proposed, monkeypatc
     assert lf.consortium(proposed.home("south")).studies["visits"].status.part == part
 
 
+@pytest.mark.ci
 def test_list_status_and_health_say_what_waits_until_the_site_answers(proposed):
     home = proposed.home("east")
     for line in ("study list", "status"):
@@ -160,6 +164,7 @@ def test_list_status_and_health_say_what_waits_until_the_site_answers(proposed):
     assert "its reason: no consent" in typed(proposed, "west", "study show visits").out
 
 
+@pytest.mark.ci
 def test_what_another_member_has_written_steers_no_terminal(sites, tmp_path):
     table = tmp_path / "north.csv"
     table.write_text((TABLES / "north.csv").read_text().replace("visits", "vi\x1b[2Jsits", 1))
@@ -170,6 +175,7 @@ def test_what_another_member_has_written_steers_no_terminal(sites, tmp_path):
     assert "\x1b" not in shown + str(lf.consortium(sites.home("south")).studies["visits"].show())
 
 
+@pytest.mark.ci
 def test_a_study_starts_early_only_with_enough_approvals(proposed):
     study = lf.consortium(proposed.home("north")).studies["visits"]
     assert "too few members" in refusal(proposed, "north", "study start visits")
@@ -283,6 +289,7 @@ def test_python_opens_the_consortium_where_there_is_no_root_study(two):
     assert {"predictors", "predecessor", "invite"} <= {*inspect.signature(site.propose).parameters}
 
 
+@pytest.mark.ci
 def test_a_root_study_is_listed_meant_by_default_and_can_be_succeeded(one):
     home, earlier = one.home("south"), settings_of(one.record("south", "visits").proposal)
     root = replace(earlier, name="first", members=5, privacy=None)

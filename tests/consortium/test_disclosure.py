@@ -52,6 +52,8 @@ def test_statistics_name_their_columns_and_what_holds_with_all_and_with_the_fewe
     assert [one.members for one in disclosure_of(started(sites, "table", table)).sizes] == [2]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("keywords", "privacy", "cohort", "said", "unsaid"),
     [

@@ -39,6 +39,7 @@ def shared(found):
     return {one.study.name: (len(one.found), one.is_exact) for one in found.overlap.shared}
 
 
+@pytest.mark.ci
 @pytest.mark.threat("Y2")
 def test_a_site_sees_how_many_patients_are_in_each_study_and_the_epsilon_of_the_worst_off(sites, table):
     risk_model(sites, "first", table, epsilon=4, offer=PAIR)
@@ -93,6 +94,7 @@ def test_two_sums_over_nearly_the_same_patients_are_warned_of(sites, table):
     assert "the approved files cannot be read" in view(sites, "first", None).overlap.patients.how
 
 
+@pytest.mark.ci
 @pytest.mark.threat("Y2")
 def test_a_spent_epsilon_outlives_the_study_and_a_damaged_record_counts_for_everybody(sites, table):
     risk_model(sites, "first", table, epsilon=4, offer=PAIR)
@@ -180,6 +182,7 @@ def test_series_are_matched_by_name_and_rule_out_no_patient(sites, table):
     assert shared(view(sites, "new", table)) == {"pulse": (1, False)}
 
 
+@pytest.mark.ci
 @pytest.mark.threat("Y3")
 def test_a_withdrawal_reaches_the_risk_models_and_names_every_study_that_it_does_not(sites, table):
     home = sites.home("north")
@@ -212,6 +215,7 @@ def test_a_withdrawal_reaches_the_risk_models_and_names_every_study_that_it_does
     assert (ended.code, "risk: failed" in ended.out, "others: not in" in ended.out) == (1, True, True)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("Y3")
 def test_a_withdrawn_patient_enters_no_later_study(sites, table):
     table_one(sites, "first", table)

@@ -181,6 +181,7 @@ def test_a_study_that_runs_gets_no_data_while_it_breaks_the_policy(sites, table)
     assert objection() is None
 
 
+@pytest.mark.ci
 @pytest.mark.threat("Y2")
 def test_the_total_epsilon_refuses_an_approval_and_stops_a_study_whose_table_grows_into_another(sites, table):
     set_policy(sites, "max_epsilon = 6")

@@ -13,7 +13,7 @@ from support.waiting import PATIENCE, until
 
 from ledgerfed.audit.verify import verify_bundle
 
-pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.timeout(900)]
 NAMES = ("north", "south")
 
 

@@ -68,6 +68,7 @@ def settings(sites, study):
     return replace(settings_of(sites.record("east", study).proposal), name="any")
 
 
+@pytest.mark.ci
 def test_a_plan_comes_back_whole_and_takes_one_more_variable(sites, pair):
     north, south = pair
     Path("plan.toml").write_text(PLAN), Path("change.toml").write_text(CHANGE)
@@ -86,6 +87,7 @@ def test_a_plan_comes_back_whole_and_takes_one_more_variable(sites, pair):
     )
 
 
+@pytest.mark.ci
 def test_a_risk_model_keeps_its_terms_and_gains_or_loses_predictors_and_modalities(sites, pair):
     north, south = pair
     pd.read_csv("rows.csv")[["unique_id", "DAYS"]].to_csv("stay.csv", index=False)
@@ -113,6 +115,7 @@ def test_a_risk_model_keeps_its_terms_and_gains_or_loses_predictors_and_modaliti
         south.draft("wrong", predecessor="more", task="statistics")
 
 
+@pytest.mark.ci
 def test_a_forecast_keeps_its_settings_and_gains_a_modality_that_helps(sites, pair):
     north, south = pair
     days, rain = pd.date_range("2024-01-01", periods=300), np.random.default_rng(1).normal(size=300)

@@ -8,6 +8,7 @@ from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.protocol.hashing import keccak
 
 
+@pytest.mark.ci
 def test_the_committed_artifact_is_what_the_source_compiles_to():
     assert compiler.render(compiler.compile_contract(compiler.SOURCE)) == compiler.TARGET.read_text("utf-8")
 

@@ -219,6 +219,8 @@ def test_an_aborted_round_is_not_taken_up_again(play_alone, later):
     assert play.ledger.state() == before | {"removed": 0b0010}
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("fault", ["receipt", "doubled", "certificates"])
 @pytest.mark.parametrize("phase", ["sealed", "scored", "certified"])
 def test_history_is_answered_for_until_the_challenge_window_is_over(play_alone, fault, phase):
@@ -302,6 +304,8 @@ def test_an_open_round_with_fewer_than_the_quorum_goes_on_without_an_end(play_al
     play.abort()
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(("committee", "tolerated"), [(1, 0), (2, 0), (3, 0), (4, 1), (7, 2), (31, 10)])
 def test_a_committee_bears_a_third_of_culprits(play_alone, committee, tolerated):
     play = play_alone(nodes=committee, committee=committee, depth=5, min_updates=1)
@@ -598,6 +602,7 @@ def test_a_doubled_index_needs_a_forced_leaf_and_another_of_the_same_node(play_a
     assert play.ledger.node(play.ledger.members[5])["removed"] is True
 
 
+@pytest.mark.ci
 def test_a_tail_is_whole_aligned_and_true(play_alone):
     play = play_alone(nodes=9, committee=7, depth=4)
     play.seal().force(5, leaf_of(5)).force(6, leaf_of(6))
@@ -625,6 +630,7 @@ def test_a_tail_is_whole_aligned_and_true(play_alone):
     play.challenge(proof)
 
 
+@pytest.mark.ci
 def test_a_receipt_is_answered_for_behind_79_forced_leaves(play_alone):
     play = play_alone(nodes=90, depth=7, windows=(10, 200, 10, 10, 4))
     play.seal()
@@ -636,6 +642,8 @@ def test_a_receipt_is_answered_for_behind_79_forced_leaves(play_alone):
 # medians
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("V5")
 @pytest.mark.parametrize(
     ("heard", "median"),

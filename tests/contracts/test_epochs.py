@@ -358,6 +358,7 @@ def test_a_change_that_cannot_be_applied_is_refused_when_it_is_announced(play_al
     assert play.ledger.state()["notice"] == 0
 
 
+@pytest.mark.ci
 def test_a_change_of_64_entries_to_the_last_position_is_announced_and_opened(play_alone):
     play = play_alone(nodes=4, depth=6)
     joins = [(index, address(index)) for index in range(4, 64)]

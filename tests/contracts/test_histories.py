@@ -25,6 +25,8 @@ def told_once(told):
     return tell(told, partial(CheckedPlay, lambda **terms: deploy(LocalEvm(), **terms)))
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @each_history
 def test_contract_and_model_tell_one_history(told):
     assert told_once(told)

@@ -60,6 +60,7 @@ def test_a_federation_seals_one_way_only(ledger, deploy_ledger, reverts):
         other.transact("seal", NOW, root_of(LEAVES, 3), 2, sender=other.relayer())
 
 
+@pytest.mark.ci
 def test_what_the_contract_builds_is_the_python_tree(alone):
     """Every length at every depth up to 4."""
     for depth in range(5):
@@ -78,6 +79,8 @@ def sealed_root(ledger, leaves):
     return log.values["root"]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("depth", [0, 1, 2, 5, 7, 20])
 def test_gaps_and_what_is_missing_on_the_right_are_empty(alone, depth):
     ledger = alone(depth=depth, nodes=1, committee=1, min_updates=1)
@@ -129,6 +132,7 @@ def test_leaves_that_cannot_be_sealed_are_refused(alone, reverts, leaves, reason
     seal(ledger, [leaf_of(i) for i in range(8)])  # the tree is full with eight
 
 
+@pytest.mark.ci
 def test_a_full_tree_of_1024_leaves_is_sealed_in_one_transaction(alone):
     ledger = alone(depth=10)
     leaves = [leaf_of(i % 256, b"%d" % i) for i in range(1024)]

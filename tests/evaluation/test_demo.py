@@ -63,12 +63,14 @@ def judge(scenario: DemoScenario, pair: tuple[int, int], rounds: int) -> None:
             assert verdict.reason in expected[index], where
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.parametrize("pair", PAIRS[::11], ids=str)
 def test_both_attackers_are_refused_and_no_honest_node_is(pair: tuple[int, int]) -> None:
     judge(TRANSIT, pair, rounds=3)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.integration
 @in_every_scenario
 def test_both_attackers_are_refused_in_every_scenario(scenario: DemoScenario) -> None:
@@ -84,6 +86,7 @@ def test_every_pair_of_attackers_is_refused_for_six_rounds(
     judge(scenario, pair, rounds=6)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.integration
 @in_every_scenario
 def test_without_attackers_everybody_is_admitted_lacking_a_modality_or_not(scenario: DemoScenario) -> None:

@@ -47,6 +47,7 @@ def test_only_a_difference_that_is_hardly_chance_is_set_in_bold() -> None:
     assert "| 0.89 (" in unsure[2]
 
 
+@pytest.mark.slow
 def test_no_row_of_a_series_stands_in_two_tables_of_a_line() -> None:
     for case in CASES:
         seen: dict[tuple[str, str], set[bytes]] = {}
@@ -66,6 +67,7 @@ def test_a_quick_trial_has_a_few_series_of_the_first_table() -> None:
     assert found.part[1:] == ("riders", 0, 4)
 
 
+@pytest.mark.slow
 def test_other_code_or_an_own_model_repeats_ledgerfed_s_part_but_not_the_rivals(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

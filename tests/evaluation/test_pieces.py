@@ -28,6 +28,7 @@ def held(directory: Path) -> dict[str, tuple[bytes, int]]:
     return {path.name: (path.read_bytes(), path.stat().st_mtime_ns) for path in directory.iterdir()}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("workers", [1, 2])
 def test_documents_come_in_the_order_asked_for_and_are_not_computed_again(
     tmp_path: Path, workers: int

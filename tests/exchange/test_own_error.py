@@ -52,6 +52,7 @@ def refusals(kind, members, rounds=3, **last):
     return [{v.index: v.reason for v in run.play().verdicts if not v.admitted} for _ in range(rounds)]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize(
     ("each", "noise"), [(1, 3.0), (1, 0.5), pytest.param(3, 3.0, marks=pytest.mark.slow)]
@@ -61,12 +62,14 @@ def test_members_with_one_pattern_and_noise_of_their_own_are_never_refused(kind,
     assert refusals(kind, [values[member::4] for member in range(4)]) == [{}, {}, {}]
 
 
+@pytest.mark.slow
 def test_members_with_the_same_mix_of_unlike_series_do_not_cancel_to_the_base_model():
     values = series("ten years", 8, 3.0)
     members = [[values[member], np.roll(values[member + 4], 3)] for member in range(4)]
     assert refusals("ten years", members) == [{}, {}, {}]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize(
     "copied", [lambda y: y, lambda y: 2.54 * y, lambda y: y.round(2)], ids=["same", "scaled", "rounded"]
@@ -77,6 +80,7 @@ def test_the_rows_of_another_member_count_once(kind, copied):
     assert found in ({0: Reason.COPY}, {4: Reason.COPY})
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_free_rider_among_them_is_refused_in_every_round(kind):
     found = refusals(kind, [[y] for y in series(kind, 5, 3.0)], make_update=FreeRider(0))

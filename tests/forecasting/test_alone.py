@@ -43,6 +43,7 @@ def hours(_member, rows, rng):
     return {"y": 20 + 8 * np.sin(2 * np.pi * np.arange(-rows, 0) / 24) + np.cumsum(rng.normal(size=rows)) / 4}
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("freq", "lengths", "values"),
     [

@@ -55,6 +55,7 @@ def test_closed_weekdays_are_counted_in_days_whatever_the_step():
     assert str(ClosedDays(frozenset({6, 0, 5}))) == "Mondays, Saturdays and Sundays"
 
 
+@pytest.mark.slow
 def test_closed_weekdays_are_left_out_of_forecasts_and_said_once_and_nothing_is_missing():
     table = panels(takings(closed={"beach": MONDAY, "uni": SUNDAY}))
     found = forecast_all(list(table.values()), BASIS, MODEL, 14, (80,))
@@ -70,6 +71,7 @@ def test_closed_weekdays_are_left_out_of_forecasts_and_said_once_and_nothing_is_
     assert [str(day)[:10] for day in (*next_open.closed, *next_open.times)] == ["2026-12-21", "2026-12-22"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("past", [["2026-12-08"], ["2026-10-03", "2026-12-08"]])
 def test_holidays_without_values_are_left_out_like_closed_weekdays(past):
     df = takings(closed={"beach": SUNDAY})
@@ -93,6 +95,7 @@ def test_holidays_without_values_are_left_out_like_closed_weekdays(past):
     assert [str(day)[:10] for day in table["ds"]][4:] == ["2026-12-25", "2026-12-26", "2026-12-27"]
 
 
+@pytest.mark.slow
 def test_a_holiday_that_a_series_has_never_met_gets_a_note():
     df = takings(closed={})
     ahead = pd.date_range(NEWEST + pd.Timedelta(days=1), periods=7)
@@ -103,6 +106,7 @@ def test_a_holiday_that_a_series_has_never_met_gets_a_note():
     assert found.notes[0].startswith("'holiday' marks 2026-12-25, and no row before")
 
 
+@pytest.mark.slow
 def test_all_forecasts_of_a_table_are_for_the_same_days():
     df = takings(closed={"uni": SUNDAY})
     late = (df["unique_id"] == "market") & (df["ds"] > NEWEST - pd.Timedelta(days=3))
@@ -117,6 +121,7 @@ def test_all_forecasts_of_a_table_are_for_the_same_days():
     assert tested.groupby("unique_id")["cutoff"].unique().map(tuple).nunique() == 1
 
 
+@pytest.mark.slow
 def test_a_series_that_ended_long_ago_is_named_and_not_forecast():
     df = takings()
     gone = (df["unique_id"] == "market") & (df["ds"] > "2026-10-31")
@@ -127,6 +132,7 @@ def test_a_series_that_ended_long_ago_is_named_and_not_forecast():
     )
 
 
+@pytest.mark.slow
 def test_a_shop_that_is_closed_on_a_weekday_is_as_honest_as_the_others():
     """Its lags would contradict each other if closed days had no rows."""
     rng, days = np.random.default_rng(0), pd.date_range("2026-01-01", periods=200)
@@ -156,6 +162,7 @@ def test_a_zero_on_a_closed_day_is_no_value_and_others_are_counted():
     assert beach.target[beach.times == np.datetime64("2026-11-10")].tolist() == [0.0]
 
 
+@pytest.mark.slow
 def test_a_day_that_was_zero_a_year_ago_is_pointed_out():
     rows = takings(days=420)
     rows = rows.assign(y=rows["y"].mask(rows["ds"] == "2025-12-25", 0.0))

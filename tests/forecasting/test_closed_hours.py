@@ -104,6 +104,7 @@ def test_zeros_at_night_are_closed_hours_in_a_shop_and_values_of_solar_power():
     assert not closing_zeros(replace(rows, target=sun))[0].size
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("is_open", "freq"), [(nine_to_five, "h"), (shop, "h"), (shop, "15min")])
 def test_open_hours_get_their_usual_value_and_nothing_is_missing(is_open, freq):
     steps = 48 if freq == "h" else 96
@@ -131,6 +132,7 @@ def test_the_weekend_is_that_of_the_local_clock():
     assert (found.found[0].times[0], len(found.found[0].times)) == (np.datetime64("2025-02-09T15:00"), 24)
 
 
+@pytest.mark.slow
 def test_a_series_that_is_closed_while_others_go_on_has_not_ended():
     df = pd.concat(
         [table(lambda c: nine_to_five(c) & (c.day_of_week < 5), 35), table(nine_to_five, 35, "h", "b")]
@@ -139,6 +141,7 @@ def test_a_series_that_is_closed_while_others_go_on_has_not_ended():
     assert [found.series for found in lf.simulate(df, h=3).forecasts().found] == ["a", "b"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_open", "freq"), [(nine_to_five, "h"), (shop, "2h")])
 def test_members_with_closed_hours_are_not_refused(is_open, freq):
     fed = lf.simulate(table(is_open, 70, freq, "abcd"), h=24)

@@ -38,6 +38,7 @@ def errors(found, truth):
     return float(np.abs(found - truth).mean())
 
 
+@pytest.mark.slow
 def test_three_weeks_of_days_are_forecast_by_the_shared_model_with_bands_and_a_note(panels, model):
     ours, naive = [], []
     for stop in range(60, DAYS, 9):
@@ -86,6 +87,7 @@ def test_below_two_weeks_of_days_one_line_says_how_many_values_it_takes(panels, 
         forecast_all([panels[0].newest(13)], BASIS, model, 7)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [0, 2])
 def test_a_column_that_a_member_fills_in_only_from_now_on_keeps_no_forecast_from_it(first):
     rows = daily(DAYS + 7, NAMES[:5]).assign(closed=0.0)

@@ -26,6 +26,7 @@ def test_a_line_with_a_weekly_pattern_and_no_noise_goes_on():
     assert forecast(values[:84], 7) == pytest.approx(values[84:], abs=1)
 
 
+@pytest.mark.slow
 def test_the_fall_of_one_autumn_does_not_run_on_until_summer():
     days = np.arange(150)
     values = 56 + 24 * np.cos(2 * np.pi * days / 365) + np.random.default_rng(0).normal(0, 2, 150)

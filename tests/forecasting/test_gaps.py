@@ -39,6 +39,7 @@ def federation(rows):
     return basis, configuration("test", basis, 4)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("gap", GAPS)
 @pytest.mark.parametrize(
     "frequency",
@@ -58,6 +59,7 @@ def test_a_series_with_gaps_has_its_own_model_and_an_update_that_passes_the_gate
     assert refusal(config, base, make_update(*prepare_and_fit(until(rows, 1), basis, 1), base)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "gap",
     [np.r_[12, 108, 266:378, 704:718], pytest.param(np.r_[800:994], marks=pytest.mark.slow)],

@@ -1,5 +1,6 @@
 import numpy as np
 import pandas as pd
+import pytest
 
 import ledgerfed as lf
 from ledgerfed.forecasting import selection
@@ -18,6 +19,7 @@ def counting(monkeypatch):
     return validated
 
 
+@pytest.mark.slow
 def test_a_forecast_takes_over_the_selection_of_the_update_and_is_the_same_as_without(monkeypatch):
     validated = counting(monkeypatch)
     federation = lf.simulate(quarters(0), h=8)
@@ -27,6 +29,7 @@ def test_a_forecast_takes_over_the_selection_of_the_update_and_is_the_same_as_wi
     assert len(validated) == 8
 
 
+@pytest.mark.slow
 def test_other_rows_or_another_horizon_are_selected_anew(monkeypatch):
     df = quarters(1)
     federation, validated = lf.simulate(df, h=8), counting(monkeypatch)

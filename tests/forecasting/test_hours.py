@@ -59,6 +59,7 @@ def test_missing_newest_hours_and_long_horizons_are_forecast(played):
     assert np.abs(found.mean - 20).max() < 6
 
 
+@pytest.mark.slow
 def test_whoever_comes_new_with_three_days_of_hours_is_forecast_better_than_alone(played):
     together, alone = [], []
     for seed in range(6, 16):

@@ -59,6 +59,7 @@ def is_left_alone(values, period=DAY):
     return restated(panel, 0) == (panel, ())
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("period", "weekday", "hour", "share"),
     [(HOUR, 2, 15, 0.3), (HOUR, 0, 7, 0.6), (HOUR, 5, 20, 0.3), (HOUR // 2, 3, 11, 0.2)],
@@ -148,6 +149,7 @@ def test_rows_that_are_not_trained_on_restate_nothing():
     assert not restated(series(values, DAY), 20)[1]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("period", "days"), [(HOUR, 30), (HOUR, 6), (HOUR // 2, 12)])
 def test_the_interval_of_solar_power_begins_at_zero_only_at_night(period, days):
     day = DAY // period
@@ -211,6 +213,7 @@ def test_wrong_readings_and_counters_that_start_again_regularly_are_no_resets():
     assert is_left_alone(np.cumsum(rises[:36].reshape(-1, 12), axis=1).ravel()[:20], MONTH)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "marked", [lambda usual: 0.3 * usual, lambda usual: 0 * usual + 55, lambda usual: usual - 40]
 )
@@ -235,6 +238,7 @@ def test_the_night_of_a_holiday_loses_less_than_its_noon():
     assert np.abs(mean - truth[-24:]).max() < 10
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("period", "bound", "sign"), [(DAY, 100, 1), (WEEK, 1, 1), (DAY, 250, 1), (DAY, 20, -1)]
 )
@@ -267,6 +271,7 @@ def test_counts_and_a_stuck_sensor_have_no_upper_bound(seed):
     assert bounds(np.append(rng.normal(50, 3, 100), np.full(10, 70.0)))[1] == np.inf
 
 
+@pytest.mark.slow
 def test_members_of_a_federation_get_the_restated_forecasts_and_their_notes():
     truth = pattern(DAY, 207)
     values = {name: noisy(truth, seed)[:200] for seed, name in enumerate(["moved", "new", "north", "south"])}

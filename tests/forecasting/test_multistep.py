@@ -75,12 +75,14 @@ def inside(errors, level, since=200):
     return np.mean(found, axis=0), np.array(found)
 
 
+@pytest.mark.slow
 def test_a_band_holds_its_share_of_errors_that_are_not_seen_yet():
     errors = np.random.default_rng(8).standard_normal((1, 4000))
     assert inside(errors, 0.8)[0] == pytest.approx(0.8, abs=0.02)
     assert inside(errors, 0.95)[0] == pytest.approx(0.95, abs=0.01)
 
 
+@pytest.mark.slow
 def test_a_band_holds_its_share_in_restless_times_as_in_quiet_ones():
     errors = restless(np.random.default_rng(9), 6000)[None, :]
     share, found = inside(errors, 0.8)
@@ -100,6 +102,7 @@ def test_a_restless_time_is_forgotten_the_further_a_forecast_looks_ahead():
     assert wider[-1] < 1.15
 
 
+@pytest.mark.slow
 def test_errors_that_overlap_count_for_fewer():
     """A week ahead, neighbouring errors share most of what nobody could foresee."""
     shocks = np.random.default_rng(11).standard_normal((2000, 106))
@@ -109,6 +112,7 @@ def test_errors_that_overlap_count_for_fewer():
     assert np.mean(truth <= widths) > 0.795, "counted as if each stood alone, 0.78"
 
 
+@pytest.mark.slow
 def test_a_few_errors_give_a_tail_that_none_of_them_has_reached():
     errors = np.random.default_rng(13).standard_normal((4000, 1, 8))
     truth = np.abs(np.random.default_rng(14).standard_normal(4000))

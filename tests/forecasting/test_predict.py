@@ -114,6 +114,7 @@ def test_one_note_says_what_a_column_lacks_for_all_series_whatever_their_usual_v
     assert note.startswith("'price' is not known for 3 of 3 future rows")
 
 
+@pytest.mark.slow
 def test_bands_far_ahead_widen_beyond_the_horizon_that_could_be_measured_and_say_so():
     (north, _) = panels()
     found = forecast_all((north,), BASIS, MODEL, 400, (80,))
@@ -191,6 +192,7 @@ def test_a_day_that_a_later_forecast_from_the_same_last_value_leaves_out_does_no
     assert (newest_forecasts(tmp_path)["ds"] > found[0].times[0]).all()
 
 
+@pytest.mark.slow
 def test_errors_of_all_series_together_weigh_each_forecast_alike(tmp_path):
     for number, days in enumerate((150, 151, 160), start=1):
         kept_after(days, tmp_path, number)
@@ -229,6 +231,7 @@ def test_a_round_is_kept_once_and_anew_when_the_chain_certified_another_model(tm
     assert not is_kept(tmp_path, other)
 
 
+@pytest.mark.slow
 def test_a_forecast_that_is_made_again_replaces_the_one_from_the_same_last_value_alone(tmp_path):
     manifest = certified(1)
     for days in (150, 151, 151):

@@ -57,6 +57,7 @@ TRUE = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seeds", [1, pytest.param(8, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("family", TRUE)
 def test_a_member_forecasts_within_five_per_cent_of_its_true_family_fitted_by_itself(family, seeds):
@@ -144,6 +145,7 @@ def offices(rng, weeks):
     return usual, usual * (1 + 0.05 * rng.normal(size=len(hour)))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("days_ago", [1, 3])
 def test_a_holiday_is_not_repeated_in_the_week_after_it(days_ago):
     usual, values = offices(np.random.default_rng(0), 8)

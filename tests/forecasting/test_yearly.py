@@ -39,6 +39,7 @@ def forecast(df, h):
     return lf.simulate(df, h).forecasts(level=[80]).found[0]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("freq", "rows", "h"), [("W-MON", 307, 9), ("D", 1500, 60), ("MS", 60, 4)])
 def test_five_decembers_with_300_give_a_sixth(freq, rows, h):
     times = pd.date_range(end="2024-11-24", periods=rows, freq=freq)
@@ -48,6 +49,7 @@ def test_five_decembers_with_300_give_a_sixth(freq, rows, h):
     assert found.mean == pytest.approx(expected, abs=20)
 
 
+@pytest.mark.slow
 def test_a_falling_autumn_is_followed_by_summer():
     times = pd.date_range("2021-01-01", "2025-06-18")
     wave = 56 - 24 * np.cos(2 * np.pi * (times.dayofyear - 15) / 365.25)
@@ -62,6 +64,7 @@ def test_a_quarter_keeps_its_share_of_a_growing_year():
     assert found.mean == pytest.approx(truth[-4:], rel=0.05)
 
 
+@pytest.mark.slow
 def test_days_that_come_back_by_date_or_by_weekday_are_forecast_without_a_list_of_holidays():
     times = pd.date_range("2018-01-01", "2024-12-31")
     thanksgiving = (times.month == 11) & (times.weekday == 3) & ((times.day - 1) // 7 == 3)
@@ -81,6 +84,7 @@ def test_a_series_without_a_yearly_season_gets_next_to_no_profile(stays):
     assert np.mean(shares) < 0.01
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("freq", "rows", "half_year"), [("W-MON", 260, 26), ("MS", 120, 6)])
 def test_a_member_with_six_months_gets_december_from_the_others(freq, rows, half_year):
     times = pd.date_range(end="2024-10-31", periods=rows, freq=freq)
@@ -96,6 +100,7 @@ def test_a_member_with_six_months_gets_december_from_the_others(freq, rows, half
     assert freq == "MS" or f"m0: {BY_OTHERS_YEARS}" in forecasts.notes
 
 
+@pytest.mark.slow
 def test_a_young_member_that_lacked_the_summer_peak_is_given_no_winter_low():
     times = pd.date_range(end="2024-07-31", periods=260, freq="W-MON")
     wave = 100 - 50 * np.cos(2 * np.pi * times.dayofyear / 365.25)
@@ -104,6 +109,7 @@ def test_a_young_member_that_lacked_the_summer_peak_is_given_no_winter_low():
     assert forecast(pd.concat([flat, *tables]), 22).mean == pytest.approx(100, abs=20)
 
 
+@pytest.mark.slow
 def test_the_forecast_alone_owes_the_others_years_nothing():
     times = pd.date_range(end="2024-10-31", periods=160, freq="W-MON")
     own = table(times, 100 + noise(times, size=10))
@@ -151,6 +157,7 @@ def test_the_predictions_of_a_distilled_family_hold_the_yearly_season():
     assert np.std(prepared.train.sample()[1] - fit_local(prepared, ARMA()).predictions) < 0.1
 
 
+@pytest.mark.slow
 def test_the_last_month_of_the_horizon_is_forecast_as_well_as_the_others():
     df = pd.concat(monthly(seed).assign(unique_id=seed) for seed in range(4))
     for found in lf.simulate(df, 1, time_col="month", target_col="sales").forecasts(h=12).found:

@@ -131,6 +131,8 @@ def test_an_answer_of_another_form_is_a_finding(behind):
     assert (found["proofs"][0], found["deployment"][0]) == ("warning", "failed")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("name", "base_fee", "grade"),
     [

@@ -55,6 +55,8 @@ def disputes(scene, gateway) -> list[Disputed]:
     return [event for event in found if isinstance(event, Disputed)]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("fault", [Fault.TWO_LEAVES, Fault.TWO_RECEIPTS, Fault.TWO_COMMITMENTS])
 def test_two_statements_convict_who_signed_them(scene, fault):
     gateway = scene.gateway()
@@ -89,6 +91,7 @@ def two_certificates(gateway: LedgerGateway, scored_at: bytes, culprit) -> TwoCe
     return TwoCertificates(1, scored_at, outcomes, (first, second))
 
 
+@pytest.mark.ci
 def test_a_certificate_that_falls_can_be_replaced_by_the_same_sender(scene):
     gateway = scene.gateway()
     scene.seal(gateway)
@@ -106,6 +109,7 @@ def test_a_certificate_that_falls_can_be_replaced_by_the_same_sender(scene):
     assert (gateway.state().round, gateway.state().phase) == (2, Phase.OPEN)
 
 
+@pytest.mark.ci
 def test_a_certificate_that_stands_is_not_sent_again(scene):
     gateway = scene.gateway()
     scene.seal(gateway)
@@ -116,6 +120,8 @@ def test_a_certificate_that_stands_is_not_sent_again(scene):
     assert scene.row(scene.nodes[0], "certify").attempt == 0
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_broken_receipt_convicts_the_sealer(scene):
     gateway = scene.gateway()
     gateway.wait_for_block(gateway.state().end)
@@ -136,6 +142,8 @@ def test_a_broken_receipt_convicts_the_sealer(scene):
     assert event.proof == keccak(digest + EMPTY)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_doubled_index_convicts_its_node(scene):
     gateway = scene.gateway()
     opened_at = gateway.transcript()
@@ -149,6 +157,7 @@ def test_a_doubled_index_convicts_its_node(scene):
     assert event.proof == keccak(digest + B)
 
 
+@pytest.mark.ci
 def test_a_wrong_median_convicts_all_who_signed_and_ends_the_round(scene):
     gateway = scene.gateway()
     scene.seal(gateway)
@@ -173,6 +182,8 @@ def test_a_wrong_median_convicts_all_who_signed_and_ends_the_round(scene):
     assert scene.gateway().challenge(scene.nodes[3], proof) == mined
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_challenge_is_sent_once_and_others_beside_it(scene):
     gateway, sender = scene.gateway(), scene.nodes[0]
     leaves = two_statements(gateway, Fault.TWO_LEAVES, scene.nodes[1], 1)

@@ -203,6 +203,7 @@ def test_a_block_that_was_seen_is_asked_for_again_when_a_lagging_node_denies_it(
         assert proxy.calls().total() == 1
 
 
+@pytest.mark.ci
 def test_a_pinned_endpoint_is_asked_and_one_with_another_key_is_passed_over(tmp_path):
     with pinned_server(tmp_path) as (origin, pin, received):
         with pytest.raises(ChainUnreachableError, match="another key than the pinned one"):
@@ -224,6 +225,8 @@ def test_the_proxy_of_the_environment_is_not_used_for_loopback(url, monkeypatch)
         assert proxy.calls() == {"eth_chainId": 1}
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("way", ["ws", "ipc"])
 def test_a_round_is_certified_over_websocket_and_ipc(way, new_scene):
     with TemporaryDirectory() as short, running_anvil("--ipc", f"{short}/anvil.ipc") as http:
@@ -284,6 +287,7 @@ def test_a_websocket_or_a_socket_that_stays_silent_is_given_up():
                 hasty(endpoint, timeout=0.2).call("eth_chainId")
 
 
+@pytest.mark.ci
 def test_an_answer_that_is_nested_too_deeply_does_not_crash_the_process():
     program = "import sys; from ledgerfed.ledger.rpc import JsonRpc; JsonRpc(sys.argv[1]).call('eth_chainId')"
     with websocket_server(lambda connection: connection.send(connection.recv()[:0] + "[" * 500_000)) as port:

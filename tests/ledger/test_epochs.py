@@ -56,6 +56,7 @@ def abort(gateway: LedgerGateway) -> None:
     gateway.abort(OWNER, state.round)
 
 
+@pytest.mark.ci
 def test_an_epoch_is_announced_then_due_then_in_force(scene, owned):
     announced = owned.propose(OWNER, 1, change())
     assert (announced.kind, announced.round) == (TransactionKind.PROPOSE, 1)
@@ -102,6 +103,8 @@ def test_an_epoch_is_announced_then_due_then_in_force(scene, owned):
     assert scene.gateway().open_epoch(scene.nodes[3], 1, change()) == opened
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_an_announcement_is_sent_once_and_again_only_when_it_was_replaced(scene, owned):
     first, second = change(), change(min_updates=2)
     nonce = scene.nonce(OWNER)
@@ -116,6 +119,8 @@ def test_an_announcement_is_sent_once_and_again_only_when_it_was_replaced(scene,
     assert scene.row(OWNER, "propose").attempt == 2
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_proposal_names_its_epoch_so_that_a_late_one_is_not_another(scene, owned):
     owned.propose(OWNER, 1, change())
     abort(owned)
@@ -131,6 +136,7 @@ def test_only_the_owner_proposes(scene, owned):
         owned.propose(scene.nodes[0], 1, change())
 
 
+@pytest.mark.ci
 def test_a_node_that_an_epoch_brought_back_can_be_challenged_with_the_same_proof(scene, owned):
     t = owned.transcript()
     digests = [receipt_digest(owned.federation, 1, 0, subject, t) for subject in (A, B)]
@@ -148,6 +154,7 @@ def test_a_node_that_an_epoch_brought_back_can_be_challenged_with_the_same_proof
     assert scene.gateway().challenge(scene.nodes[0], proof) == again
 
 
+@pytest.mark.ci
 def test_the_federation_changes_hands_in_two_steps(scene, owned):
     assert (owned.owner(), owned.successor()) == (OWNER.address, NOBODY)
     with pytest.raises(TransactionRevertedError, match=r"accept_ownership was refused: .*not the successor"):

@@ -46,6 +46,7 @@ def test_a_fresh_federation_reads_as_it_was_deployed(scene):
         gateway.node(demo_key(7, 100).address)
 
 
+@pytest.mark.ci
 def test_a_round_through_the_gateway_is_seen_in_state_events_and_transcript(scene):
     gateway = scene.gateway()
     t = gateway.transcript()
@@ -115,6 +116,8 @@ def test_an_aborted_round_is_an_event_with_its_phase(scene):
     assert (event.round, event.phase, event.transcript) == (1, Phase.SEALED, gateway.transcript())
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_events_are_read_in_ranges_and_empty_ranges_are_empty(scene, monkeypatch):
     monkeypatch.setattr("ledgerfed.ledger.reader.LOG_RANGE", 2)
     gateway = scene.gateway()
@@ -189,6 +192,8 @@ def test_waiting_without_mining_only_waits(scene):
     assert gateway.block_number() == head
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_nodes_that_wait_together_do_not_mine_twice(scene):
     gateways = [scene.gateway() for _ in range(6)]
     together = Barrier(6)

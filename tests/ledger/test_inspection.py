@@ -10,6 +10,7 @@ from ledgerfed.replay.events import Certified
 OUTCOME = (keccak(b"manifest"), keccak(b"new model"), keccak(b"new reputations"))
 
 
+@pytest.mark.ci
 def test_transactions_say_what_they_were_and_a_certified_event_has_the_signatures_of_its_call(scene):
     gateway, rpc = scene.gateway(), JsonRpc(scene.url)
     mined = [scene.seal(gateway), scene.score(gateway)]

@@ -158,6 +158,8 @@ def test_what_is_no_keystore_says_so(tmp_path):
             read_keystore(path, "one")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(("kdf", "work"), [("pbkdf2", 1000), ("scrypt", CHEAP), ("scrypt", None)])
 def test_a_key_file_of_another_program_is_opened(tmp_path, kdf, work):
     path = tmp_path / "geth.json"

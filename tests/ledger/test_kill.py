@@ -37,6 +37,7 @@ PROGRAM = textwrap.dedent("""
 """)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K1-K8")
 @pytest.mark.parametrize("state", ["signed", "sent"])
 def test_a_killed_process_leaves_one_transaction_after_the_restart(scene, state):

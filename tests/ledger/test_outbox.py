@@ -64,6 +64,7 @@ CRASHES = [
 ]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K1-K8", "C4")
 @pytest.mark.parametrize(("state", "moment"), CRASHES)
 def test_a_crash_at_any_write_leaves_one_transaction_after_the_restart(scene, state, moment):
@@ -112,6 +113,8 @@ def test_reconciling_finds_what_was_mined_and_sends_what_was_not(scene):
     assert scene.row(relayer, "seal").state == OutboxState.MINED
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("C4")
 def test_a_lost_answer_is_asked_for_again_and_nothing_is_sent_twice(scene, proxy):
     gateway, relayer = ready_to_seal(scene)
@@ -139,6 +142,8 @@ def test_gas_is_estimated_for_the_next_block_and_given_with_a_margin(scene, prox
     assert limit >= mined.gas_used * 5 // 4
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_chain_that_vanishes_after_signing_is_met_again_by_the_next_send(scene, proxy):
     gateway, relayer = ready_to_seal(scene)
     through_proxy = scene.gateway(url=proxy.url)
@@ -205,6 +210,7 @@ def test_a_nonce_that_went_elsewhere_supersedes_and_the_call_goes_out_anew(scene
     assert (row.attempt, row.nonce, row.tx_hash) == (1, lost.nonce + 1, mined.hash)
 
 
+@pytest.mark.ci
 def test_a_transaction_that_fails_in_its_block_says_why_and_may_be_tried_again(scene, chain):
     gateway, first = ready_to_seal(scene)
     gateway.wait_for_block(gateway.state().end + windows_of(gateway).commit // 2)
@@ -229,6 +235,7 @@ def test_a_transaction_that_fails_in_its_block_says_why_and_may_be_tried_again(s
     assert (again.state, again.attempt, again.nonce) == (OutboxState.REVERTED, 1, None)
 
 
+@pytest.mark.ci
 def test_waiting_transactions_of_one_key_take_consecutive_nonces(scene, new_federation, chain):
     deployments = [scene.deployment, new_federation()]
     patient = [scene.gateway(deployment=deployment) for deployment in deployments]
@@ -264,6 +271,8 @@ def test_a_transaction_queues_behind_those_that_other_programs_sent_with_the_key
     assert event.at.tx_hash == mined.hash
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("C1")
 def test_a_reorganisation_sends_the_same_bytes_again(scene):
     gateway, relayer = ready_to_seal(scene)
@@ -280,6 +289,7 @@ def test_a_reorganisation_sends_the_same_bytes_again(scene):
     assert (row.state, row.block_hash) == (OutboxState.MINED, again.block_hash)
 
 
+@pytest.mark.ci
 def test_threads_that_share_a_key_share_its_transactions(scene):
     from concurrent.futures import ThreadPoolExecutor
 
@@ -300,6 +310,8 @@ def test_threads_that_share_a_key_share_its_transactions(scene):
     assert sorted(event.index for event in events(scene, gateway, Forced)) == [0, 1, 2]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_an_account_without_funds_is_named_and_can_go_on_when_funded(scene, new_federation):
     poor = demo_key(7, scene.deployment.transaction.block_number + 10_000)
     gateway = scene.gateway(deployment=new_federation(nodes=(poor, *scene.nodes[1:])))

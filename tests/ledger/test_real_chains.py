@@ -89,6 +89,8 @@ def test_a_mined_transaction_whose_receipt_comes_late_is_not_taken_for_supersede
         assert scene.seal(scene.gateway(url=slow)).round == 1
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("habits", [GETH, BESU, HOSTED], ids=["geth", "Besu", "hosted"])
 def test_a_call_is_sent_once_however_old_its_transaction_is(url, new_scene, habits):
     with provider(url, habits, retry_after=0) as proxy:

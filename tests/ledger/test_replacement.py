@@ -236,6 +236,7 @@ def _two_receipts(gateway: LedgerGateway, culprit: DemoSigner) -> TwoStatements:
     return TwoStatements(Fault.TWO_RECEIPTS, 1, 0, t, subjects, (first, second))
 
 
+@pytest.mark.ci
 def test_a_leaf_that_was_forced_on_a_branch_that_is_gone_is_not_forced_on_the_other(scene) -> None:
     """It might contradict the leaf that its node signed for the other history, which is a fault."""
     gateway, node = scene.gateway(), scene.nodes[1]
@@ -272,6 +273,7 @@ def _lose_a_seal(scene) -> DemoSigner:
     return next(node for node in scene.nodes if node.address == sender)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C1")
 def test_a_seal_of_a_branch_that_is_gone_is_not_sent_on_the_other(scene) -> None:
     signer, fresh = _lose_a_seal(scene), scene.gateway()
@@ -281,6 +283,7 @@ def test_a_seal_of_a_branch_that_is_gone_is_not_sent_on_the_other(scene) -> None
     assert (row.attempt, row.tx_hash) == (1, mined.hash)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C1")
 @pytest.mark.parametrize("chain", ["chain_devnet", "anvil"], indirect=True, scope="session")
 def test_a_seal_that_the_chain_has_kept_from_a_lost_branch_holds_nothing_up(scene, chain) -> None:

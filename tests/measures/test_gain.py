@@ -29,6 +29,7 @@ def compared(rng, times, h, members, tails=100, ratio=1.0):
     return gain_over_time(losses, "a", "b", h)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("times", "h", "members", "tails"),
     [(60, 7, 4, 100), (22, 7, 3, 3), (10, 6, 2, 100), (96, 24, 2, 3), (6, 1, 2, 3)],

@@ -58,6 +58,7 @@ def test_a_negative_value_keeps_the_targets_own_unit(shops):
     assert not suits_logarithm([changed(shops[0], {100: -5.0}), *shops[1:]])
 
 
+@pytest.mark.ci
 def test_no_forecast_or_band_is_negative_where_the_history_never_was(shops):
     beach = shops[0]
     for basis in (OWN, LOGARITHM):
@@ -73,6 +74,7 @@ def test_no_forecast_or_band_is_negative_where_the_history_never_was(shops):
     )
 
 
+@pytest.mark.ci
 def test_members_with_zeros_and_refunds_share_the_logarithms_without_harm(shops):
     """They join a federation that others have founded, so their forecasts must not suffer."""
     zeros = changed(shops[1], dict.fromkeys(range(5, 415, 31), 0.0))
@@ -92,6 +94,7 @@ def test_a_member_whom_logarithms_do_not_suit_gets_no_forecast_beyond_all_measur
     assert np.nanmax(_paths(member, 60)) <= 4 * np.nanmax(dryer.target)
 
 
+@pytest.mark.ci
 def test_a_simulation_takes_logarithms_by_itself_and_says_so(shops):
     fed = lf.simulate(takings(), h=7)
     assert any("in logarithms" in note for note in fed.notes)
@@ -100,6 +103,7 @@ def test_a_simulation_takes_logarithms_by_itself_and_says_so(shops):
     assert not any("in logarithms" in note for note in lf.simulate(daily(200), h=7).notes)
 
 
+@pytest.mark.ci
 def test_a_member_forecasts_the_mean_of_skewed_values_whatever_the_federations_transform():
     noise = np.random.default_rng(3).standard_normal(1200)
     df = pd.DataFrame({"unique_id": "a", "ds": pd.date_range("2020-01-06", periods=1200)})

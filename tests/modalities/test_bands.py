@@ -60,6 +60,7 @@ def test_impulses_raise_kurtosis_crest_factor_and_skewness(tmp_path) -> None:
     assert (found.iloc[1] > found.iloc[0] + 0.5).all()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("rate", [11_025, 44_100])
 def test_a_member_with_another_sample_rate_gets_the_same_features(tmp_path, rate) -> None:
     def machine(rate: int) -> np.ndarray:

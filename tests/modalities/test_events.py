@@ -38,6 +38,7 @@ LISTED = pd.DataFrame({"unique_id": [*range(1, 7), *range(4, 9)], "x": ["I10"] *
 WORDS = LISTED.replace({"I10": "high pressure", "E11": "leak, left"})
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "table",
     [
@@ -183,6 +184,7 @@ LABELLED = (
 )
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("head", "ticks", "done"),
     [

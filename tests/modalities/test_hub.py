@@ -80,6 +80,7 @@ def put(folder: Path, files: dict[str, bytes]) -> None:
         (folder / name).write_bytes(data)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("is_plain", [False, True])
 @pytest.mark.parametrize("network", [NAME, DEFAULT_NETWORK])
 def test_a_network_is_downloaded_once_by_its_name(hub, table, versions, machine, network, is_plain) -> None:

@@ -53,6 +53,7 @@ def one_case(ds=10):
     return pd.DataFrame({"unique_id": ["a"], "ds": [ds]})
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("window", "delay", "batch"), [(None, 0, 1 << 16), (20, 0, 1), (None, 3, 1), (7, 2, 400)]
 )
@@ -74,6 +75,7 @@ def test_every_statistic_agrees_with_pandas(window, delay, batch, monkeypatch):
         np.testing.assert_allclose(values.iloc[at], expected, atol=1e-9)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize(
     "chosen",

@@ -35,6 +35,7 @@ def hourly(y: np.ndarray, lags: tuple[int, ...] = (1, 2), hold: int = 0) -> Desi
     return design(panel, Basis("y", "1", HOUR, lags, hold=hold), standardisation(panel, Window(0, len(y))))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("order", "T"),
@@ -361,6 +362,7 @@ def test_too_short_a_history_is_a_fit_error(transit: Design) -> None:
             family.fit(replace(transit, rows=~np.isnan(transit.y)).within(Window(0, 14)))
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_importing_the_kernels_does_not_import_scipy() -> None:
     script = (

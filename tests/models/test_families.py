@@ -88,6 +88,7 @@ def test_least_squares_agrees_with_statsmodels(transit: Design, windows: Split) 
     np.testing.assert_allclose(load_family("arx").fit(train).parameters, OLS(y, X).fit().params, atol=5e-3)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.integration
 @pytest.mark.parametrize("name", NAMES)
 def test_every_family_predicts_all_training_rows_and_fits_them_better_than_the_week_before(
@@ -106,6 +107,7 @@ def test_every_family_predicts_all_training_rows_and_fits_them_better_than_the_w
     assert info.n == 60
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.integration
 @pytest.mark.parametrize("name", NAMES)
 def test_a_prediction_does_not_know_the_value_nor_anything_later(
@@ -124,6 +126,7 @@ def test_a_prediction_does_not_know_the_value_nor_anything_later(
     assert not np.allclose(after[t + 1 : t + 15], before[t + 1 : t + 15])
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.integration
 @pytest.mark.parametrize("name", NAMES)
 def test_the_same_rows_give_the_same_parameters_whatever_comes_after_them(

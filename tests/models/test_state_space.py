@@ -132,6 +132,7 @@ def test_coefficients_that_stay_are_recovered() -> None:
     np.testing.assert_allclose(fitted.coefficients, [1.5, -0.7], atol=0.2)
 
 
+@pytest.mark.slow
 def test_coefficients_drift_where_the_series_says_so() -> None:
     y, x = explaining(400, 0.15)
     fitted = DynamicRegression().fit(explained(y, x))
@@ -146,6 +147,7 @@ def test_a_basis_of_lags_alone_leaves_nothing_to_regress_on() -> None:
         DynamicRegression().fit(daily(walk(60), (1, 2)))
 
 
+@pytest.mark.slow
 def test_channels_are_regressed_on_where_there_are_five_rows_for_each_coefficient() -> None:
     y, x = np.random.default_rng(0).normal(size=90), np.random.default_rng(1).normal(size=(90, 10))
     for family in (DynamicRegression(), LinearStateSpace()):
@@ -175,6 +177,7 @@ def test_the_system_is_recovered() -> None:
     np.testing.assert_allclose(fitted.theta, [0.5, 0.0], atol=0.12)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))])
 def test_the_order_grows_with_what_there_is_to_explain(seed: int) -> None:
     simple, waving = (
@@ -192,6 +195,7 @@ def test_every_system_is_stable_and_invertible() -> None:
         assert max(np.abs(np.roots(polynomial)).max() for polynomial in polynomials) < 1
 
 
+@pytest.mark.slow
 def test_what_the_likelihood_cannot_tell_from_the_edge_stays_away_from_it() -> None:
     for seed in range(3):
         noise = np.random.default_rng(seed).normal(size=61)
@@ -199,6 +203,7 @@ def test_what_the_likelihood_cannot_tell_from_the_edge_stays_away_from_it() -> N
         assert 0.7 < np.abs(step_down(-np.array(fitted.theta))).max() < 0.998
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed % 4 != 0)) for seed in range(8)]
 )
@@ -209,12 +214,14 @@ def test_a_shift_of_level_is_not_answered_many_times_over(seed: int) -> None:
     assert (1 - np.sum(fitted.phi)) / (1 + np.sum(fitted.theta)) < 4
 
 
+@pytest.mark.slow
 def test_inputs_enter_as_they_are() -> None:
     y, x = explaining(300, 0.0)
     fitted = LinearStateSpace().fit(explained(y, x))
     np.testing.assert_allclose(fitted.inputs[:2], [1.5, -0.7], atol=0.2)
 
 
+@pytest.mark.slow
 def test_an_order_whose_search_fails_takes_no_part(monkeypatch: pytest.MonkeyPatch) -> None:
     def failing(*_: Any) -> Any:
         raise FitError("no larger order")
@@ -225,6 +232,7 @@ def test_an_order_whose_search_fails_takes_no_part(monkeypatch: pytest.MonkeyPat
     assert len(LinearStateSpace().fit(waving).phi) == 1
 
 
+@pytest.mark.slow
 def test_an_unstable_system_is_not_built_from_rounded_numbers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         "ledgerfed.models.linear_state_space.on_grid", lambda values: tuple(np.asarray(values) + 1.0)
@@ -236,6 +244,7 @@ def test_an_unstable_system_is_not_built_from_rounded_numbers(monkeypatch: pytes
 # what they share
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", NAMES)
 def test_families_project_and_stay_on_the_grid(name: str, transit: Design, windows: Split) -> None:
     family = load_family(name)
@@ -247,6 +256,7 @@ def test_families_project_and_stay_on_the_grid(name: str, transit: Design, windo
     assert family.fit(transit.within(windows.train)) == fitted
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", NAMES)
 def test_families_explain_more_than_the_week_before(name: str, transit: Design, windows: Split) -> None:
     train = transit.within(windows.train)
@@ -259,6 +269,7 @@ def test_families_explain_more_than_the_week_before(name: str, transit: Design, 
     assert np.sqrt(np.mean(error**2)) < 0.95 * np.sqrt(np.mean((naive - y) ** 2))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", NAMES)
 def test_a_fit_looks_at_nothing_after_its_window(name: str, transit: Design, windows: Split) -> None:
     y, X = transit.y.copy(), transit.X.copy()
@@ -280,6 +291,7 @@ def fitted(name: str) -> Any:
     return FITTED[name]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", NAMES)
 @settings(max_examples=40)
 @given(t=st.integers(10, 79), seed=st.integers(0, 2**32 - 1))
@@ -310,6 +322,7 @@ def test_an_episode_forgets_the_one_before(name: str) -> None:
     assert np.isfinite(one).all()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", NAMES)
 def test_every_row_that_counts_is_predicted_though_values_are_missing_around_it(name: str) -> None:
     rng = np.random.default_rng(4)
@@ -323,6 +336,7 @@ def test_every_row_that_counts_is_predicted_though_values_are_missing_around_it(
     assert np.isfinite(found.one_step(panel)[panel.rows]).all()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["local_level", "structural", "linear_state_space"])
 def test_a_stay_of_32_hours_is_fitted_and_one_of_six_is_a_fit_error(name: str) -> None:
     y = walk(HOURS)

@@ -70,6 +70,7 @@ def test_every_row_ahead_gets_a_forecast_of_the_size_of_the_values(name: str, ca
     assert (np.abs(forecast(load_family(name), values, frequency, 2 * frequency.season + 3)) < 4).all()
 
 
+@pytest.mark.slow_after_first
 @each_family
 @each_case
 def test_changing_later_values_never_changes_an_earlier_forecast(name: str, case: str) -> None:
@@ -86,6 +87,7 @@ def test_changing_later_values_never_changes_an_earlier_forecast(name: str, case
     np.testing.assert_allclose(shorter, before[:, :stop], atol=1e-12)
 
 
+@pytest.mark.slow_after_first
 @each_family
 @each_case
 def test_one_step_is_finite_everywhere_and_the_first_of_the_paths(name: str, case: str) -> None:

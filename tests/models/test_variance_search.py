@@ -25,6 +25,7 @@ def test_the_likelihood_without_gaps_is_that_of_statsmodels(components):
     assert ours.loglike(variances) == pytest.approx(model.filter(variances).llf_obs[8:].sum(), abs=1e-6)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("components", ALL)
 @pytest.mark.parametrize("gaps", [[], [20, 21, 50]])
 @pytest.mark.parametrize("seed", range(3))

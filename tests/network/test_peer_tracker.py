@@ -98,6 +98,7 @@ def test_copies_of_messages_that_arrive_in_two_threads_keep_their_order() -> Non
     assert taken == [1, 2]
 
 
+@pytest.mark.ci
 def test_a_sender_is_heard_so_often_a_second_and_a_large_message_counts_more(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

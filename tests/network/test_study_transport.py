@@ -150,6 +150,7 @@ def test_a_removed_member_reads_nothing_that_is_sent_afterwards(consortium, wher
         consortium.nodes[1].set_members(consortium.town.peers)
 
 
+@pytest.mark.ci
 def test_the_largest_message_fits(pair) -> None:
     first, second = pair.study(0, 1)
     large = bytes(MAX_MESSAGE_BYTES)

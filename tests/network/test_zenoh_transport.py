@@ -131,6 +131,7 @@ def heard(node: ZenohTransport, count: int, topic: str = "leaves") -> list[Messa
     return found
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("topology", ["full", "ring", "random", "dynamic"])
 def test_what_one_publishes_all_others_receive_in_order(new_town, topology: str) -> None:
     town = new_town(6, links=Links(topology))
@@ -162,6 +163,7 @@ def test_a_request_is_answered_by_the_peer_that_was_asked(new_town) -> None:
         nodes[0].request(1, "prices", b"", 0)
 
 
+@pytest.mark.ci
 def test_the_largest_message_arrives_and_a_larger_one_does_not_leave(new_town) -> None:
     sender, receiver = new_town(2).start_all()
     large = os.urandom(MAX_MESSAGE_BYTES)
@@ -398,6 +400,8 @@ def test_what_a_sender_said_before_it_started_again_is_not_let_in(tapped: tuple[
     only_heard(town, b"after")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "changes",
     [
@@ -424,6 +428,8 @@ def test_an_envelope_is_good_in_one_place(tapped: tuple[Town, Intruder], changes
     assert [m.data for m in heard(town.nodes[1], 1)] == [b"data"], "but for the change it would be let in"
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("credentials", [b"", b"\0", b"\2", bytes([2]) + bytes(200), bytes([2]) * 4000])
 def test_garbage_is_not_heard_and_the_node_goes_on(tapped: tuple[Town, Intruder], credentials: bytes) -> None:
     town, intruder = tapped
@@ -490,6 +496,8 @@ def test_a_slow_member_has_longer_to_answer_each_time(new_town, monkeypatch: pyt
     until(ask)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("is_closed", [True, False])
 def test_a_node_whose_engine_died_links_anew(
     new_town, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, is_closed: bool
@@ -523,6 +531,7 @@ def test_a_node_that_has_lost_its_port_says_so_and_may_end(new_town) -> None:
         node.require_sound()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("B3")
 def test_a_member_that_floods_is_hardly_read_and_the_others_are_heard(
     new_town, monkeypatch: pytest.MonkeyPatch
@@ -610,6 +619,7 @@ def test_members_that_only_dial_meet_at_a_relay_that_is_no_member(secret_town: T
         relay.close()
 
 
+@pytest.mark.ci
 def test_a_relay_that_passes_nothing_on_connects_again(
     secret_town: Town, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -83,6 +83,7 @@ def played(clients, rounds):
     return learners, [run.play() for _ in range(rounds)]
 
 
+@pytest.mark.slow
 def test_a_member_learns_a_class_that_it_has_never_seen():
     def blind():
         return Student(0, 12, [0.5, 0.5, 0])
@@ -120,6 +121,7 @@ def test_the_own_model_outlives_the_process_and_is_a_safetensors_file(tmp_path):
     assert np.array_equal(read_stored(tmp_path / "own")["0"], steady.parameters[0])
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_own_model_outlives_a_worker(tmp_path, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[1]), prepend=":")

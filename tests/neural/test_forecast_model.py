@@ -45,6 +45,7 @@ def test_a_good_network_takes_the_weight_and_narrows_the_interval() -> None:
     assert (np.ptp(found.bands[80], axis=0) < np.ptp(alone.bands[80], axis=0)).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sign", [-1.0, 1e38, np.nan])
 def test_a_bad_network_has_no_weight_and_the_member_loses_nothing(sign: float) -> None:
     found, alone = made(repeating(sign)), made(UNTRAINED)
@@ -70,6 +71,7 @@ def test_beyond_its_horizon_the_own_models_forecast() -> None:
     assert 0.4 < weight_of("transformer", [found]) <= 0.5
 
 
+@pytest.mark.slow
 def test_the_command_forecasts_with_the_certified_transformer_and_says_its_weight(tmp_path: Path) -> None:
     transformer_member(tmp_path, repeating())
     words, as_json = (

@@ -170,6 +170,7 @@ def test_a_client_that_returns_a_negative_variance_is_told():
         ClientLearner(Normed(0), basis).train(np.full(basis.size, -1, np.float32), 1)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("is_released", [False, True])
 def test_under_top_k_every_round_is_certified_with_the_measured_variance(is_released):
     clients = [Normed(seed) for seed in range(4)]

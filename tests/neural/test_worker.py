@@ -102,6 +102,7 @@ def test_arrays_and_names_cross_the_pipes_and_prints_and_secrets_do_not(folder, 
     assert has_ended(pid)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("spec", "options", "step"),
     [
@@ -130,6 +131,7 @@ def test_an_exception_keeps_the_worker_and_its_traceback_is_stored(folder):
     assert "Traceback" in (folder / "client.log").read_text()
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("code", "words"),
     [
@@ -172,6 +174,7 @@ def test_closing_ends_a_call_in_another_thread_for_good(folder):
         fit(client)
 
 
+@pytest.mark.slow
 def test_a_worker_dies_with_its_parent(folder):
     program = (
         "from ledgerfed.neural.worker import WorkerClient\n"
@@ -184,6 +187,7 @@ def test_a_worker_dies_with_its_parent(folder):
     until(lambda: has_ended(child.pid))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("spec", "more", "words"),
     [

@@ -76,6 +76,7 @@ def _assert_nobody_was_accused(world: Any) -> None:
     assert not [step for step in world.steps() if step.startswith("challenge")]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9")
 @pytest.mark.parametrize("is_restored", [True, False])
 def test_a_node_without_memory_waits_until_its_chain_endpoint_has_caught_up(
@@ -119,6 +120,7 @@ def test_a_node_without_memory_waits_until_its_chain_endpoint_has_caught_up(
     assert world.reasons(4) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9")
 @pytest.mark.parametrize("rounds_before", [0, 1])
 def test_a_node_that_lost_its_directory_signs_nothing_before_its_peers_have_answered(
@@ -150,6 +152,7 @@ def test_a_node_that_lost_its_directory_signs_nothing_before_its_peers_have_answ
     assert world.reasons(number + 1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9")
 def test_a_node_that_starts_again_at_once_learns_what_its_peers_have_yet_to_read(
     new_world: Callable,
@@ -196,6 +199,7 @@ def test_a_relayer_without_an_update_that_lost_its_directory_breaks_no_receipt(n
     _assert_nobody_was_accused(world)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9", "V4")
 def test_a_validator_on_a_machine_that_was_set_back_certifies_no_second_outcome(
     new_world: Callable, tmp_path: Path

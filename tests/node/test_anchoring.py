@@ -54,6 +54,7 @@ def written(world) -> list[Anchor]:
     return list(AnchorChain(world.second, world.config.anchors).read())
 
 
+@pytest.mark.ci
 def test_one_transaction_stands_for_all_rounds_since_the_last(anchored) -> None:
     duties = [duty(anchored, index) for index in range(NODES)]
     for last in range(1, 6):
@@ -64,6 +65,7 @@ def test_one_transaction_stands_for_all_rounds_since_the_last(anchored) -> None:
     assert [(a.round, a.transcript) for a in written(anchored)] == [(2, certified[2]), (4, certified[4])]
 
 
+@pytest.mark.ci
 def test_the_next_member_writes_when_the_first_one_does_not(anchored) -> None:
     anchored.run(2)
     last = duty(anchored, 3)
@@ -74,6 +76,7 @@ def test_the_next_member_writes_when_the_first_one_does_not(anchored) -> None:
     assert [a.round for a in written(anchored)] == [2]
 
 
+@pytest.mark.ci
 def test_a_member_that_dies_between_anchors_writes_down_what_it_missed(anchored) -> None:
     anchored.run(1)
     anchored.stop(0)
@@ -101,6 +104,7 @@ def bundle(world, path):
     return path
 
 
+@pytest.mark.ci
 def test_another_history_that_a_quorum_has_signed_is_noticed(anchored, tmp_path) -> None:
     anchored.run(2)
     agreed = duty(anchored, 0)
@@ -119,6 +123,7 @@ def test_another_history_that_a_quorum_has_signed_is_noticed(anchored, tmp_path)
     assert "the ledger has 0x" in report.verdict
 
 
+@pytest.mark.ci
 def test_what_fewer_than_a_quorum_have_written_down_means_nothing(anchored, tmp_path) -> None:
     anchored.run(2)
     put(anchored, signed(anchored, 2, keccak(b"another history"), signers=(0, 1)))
@@ -132,6 +137,7 @@ def test_what_fewer_than_a_quorum_have_written_down_means_nothing(anchored, tmp_
     assert "anchored up to round 2" in report.steps[11].found
 
 
+@pytest.mark.ci
 def test_an_auditor_learns_that_the_last_rounds_were_left_out(anchored, tmp_path) -> None:
     anchored.run(1)
     early = bundle(anchored, tmp_path / "early.zip")
@@ -142,6 +148,7 @@ def test_an_auditor_learns_that_the_last_rounds_were_left_out(anchored, tmp_path
     assert "the ledger ends before it" in report.verdict
 
 
+@pytest.mark.ci
 def test_a_second_chain_that_is_away_is_told_once_and_missed_by_no_round(anchored) -> None:
     anchored.second, stop = f"http://127.0.0.1:{reserved_port()}", Event()
     waits = iter((False, False, True))

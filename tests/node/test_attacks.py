@@ -37,6 +37,7 @@ class TwoFaced(Trainer):
             self._force(self._chain.view.seal, bytes(range(32)))
 
 
+@pytest.mark.ci
 def test_an_opening_that_a_forced_leaf_makes_stale_costs_its_author_only(world) -> None:
     hostile = (world.relayer() + 1) % 4
     agent = world.agents[hostile]
@@ -48,6 +49,7 @@ def test_an_opening_that_a_forced_leaf_makes_stale_costs_its_author_only(world) 
     assert reasons == ["admitted"] * 3
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N3")
 def test_who_resends_what_another_showed_in_an_earlier_round_is_found_out(new_world) -> None:
     def resend(context: TrainingContext) -> Update:
@@ -79,6 +81,7 @@ class Hasty(Validator):
             self._publisher.publish_evidence("hasty", self._inbox.notebook.fragment(commitments=(signed,)))
 
 
+@pytest.mark.ci
 def test_a_commitment_that_a_forced_leaf_makes_stale_is_not_anchored(world, monkeypatch) -> None:
     victim, hostile = (world.relayer() + 1) % 4, (world.relayer() + 2) % 4
 
@@ -106,6 +109,7 @@ def _last_chance(trainer: Trainer) -> bool:
     return trainer._chain.head >= trainer._chain.view.end - 1
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R4")
 def test_a_root_that_stands_for_nothing_costs_one_round(world, monkeypatch) -> None:
     with monkeypatch.context() as patch:

@@ -71,6 +71,7 @@ def swappable(new_world, **options):
     return world, instead
 
 
+@pytest.mark.ci
 def test_members_that_are_held_back_are_named_before_anybody_has_news(new_world) -> None:
     world, instead = swappable(new_world)
     watch = Watch(world)
@@ -128,6 +129,7 @@ def test_a_wanted_round_names_members_that_say_nothing_and_a_certificate_clears_
     )
 
 
+@pytest.mark.ci
 def test_a_restored_member_is_named_until_it_may_sign_again(new_world) -> None:
     world = resting(new_world(news_rows=1, config={"min_updates": NODES}))
     world.store(1).journal.mark_restored(with_chain=False)
@@ -142,6 +144,7 @@ def test_a_restored_member_is_named_until_it_may_sign_again(new_world) -> None:
     assert watch.concerns() == {}, "its one abort was a pause"
 
 
+@pytest.mark.ci
 def test_rounds_that_nobody_signs_are_listed_with_those_whose_signature_lacks(new_world) -> None:
     world = new_world(lambda message, _: () if message.topic == SIGNATURE else (0,))
     world.start()
@@ -190,6 +193,7 @@ class Batches(Numbers):
         return (why := super().lacks(start)) and Awaited(why)
 
 
+@pytest.mark.ci
 def test_to_await_a_batch_is_no_absence_but_spent_values_are(new_world) -> None:
     world, members = secure(new_world, task=lambda: Batches(batches=1), config={"min_updates": 3})
     world.start()

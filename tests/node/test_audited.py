@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
@@ -32,6 +33,7 @@ def second_leaf(agent) -> bytes:
     return page.fragment(leaves=(item,)).to_bytes()
 
 
+@pytest.mark.ci
 def test_a_federation_with_a_void_certificate_and_a_second_epoch_is_verified(new_world, tmp_path) -> None:
     world = new_world(config={"depth": 3}, owner=OWNER.address)
     world.config = replace(world.config, windows=replace(world.config.windows, challenge=10))

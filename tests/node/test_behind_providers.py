@@ -69,6 +69,7 @@ def _is_proved(history: FederationHistory, path: Path) -> bool:
     return report.passed and report.proved_by == history.head
 
 
+@pytest.mark.ci
 def test_node_index_and_export_read_a_history_behind_a_hosted_provider(world, proxy, tmp_path) -> None:
     world.run(1)
     _mine(world, 60)
@@ -98,6 +99,7 @@ def test_node_index_and_export_read_a_history_behind_a_hosted_provider(world, pr
     assert seen.kind is TransactionKind.CERTIFY
 
 
+@pytest.mark.ci
 def test_bundles_of_other_chains_are_proved_to_both_verifiers(world, devnet, tmp_path) -> None:
     world.run(1)
     for kind in ("qbft", "amsterdam"):
@@ -118,6 +120,7 @@ def test_bundles_of_other_chains_are_proved_to_both_verifiers(world, devnet, tmp
     assert tip_only.odd["state_blocks"] == 2
 
 
+@pytest.mark.ci
 def test_without_proofs_a_trusted_endpoint_is_asked_for_the_transcript(world, proxy, tmp_path) -> None:
     proxy.switch(without=("eth_getProof",))
     before = _export(world, proxy.url)
@@ -138,6 +141,7 @@ def test_without_proofs_a_trusted_endpoint_is_asked_for_the_transcript(world, pr
         assert "the last transcript (against what you trust)" in ended.out
 
 
+@pytest.mark.ci
 def test_an_idle_look_is_one_call_and_an_older_head_is_no_fork(new_world, proxy) -> None:
     world = new_world()
     ledger, history = _reader(world, proxy.url), _history(world)
@@ -159,6 +163,7 @@ def test_an_idle_look_is_one_call_and_an_older_head_is_no_fork(new_world, proxy)
         History(replace(newest, block=newest.block - 2)).read(ledger)
 
 
+@pytest.mark.ci
 def test_logs_that_were_once_left_out_are_read_again(world, devnet) -> None:
     history, empty = _history(world), [True]
 
@@ -183,6 +188,7 @@ def test_logs_that_were_once_left_out_are_read_again(world, devnet) -> None:
         assert not empty
 
 
+@pytest.mark.ci
 def test_node_index_and_export_miss_no_event_that_the_transcript_does_not_cover(new_world, devnet) -> None:
     world, lost = new_world(owner=demo_key(11, 0).address), []
     heir = world.key(1).address
@@ -248,6 +254,7 @@ def test_the_index_waits_out_errors_and_tells_them(new_world, proxy, caplog) -> 
     assert caplog.text.count("the index waits") == 1
 
 
+@pytest.mark.ci
 def test_a_restart_goes_on_from_what_was_kept_whatever_happened_to_it(world, proxy, tmp_path, caplog) -> None:
     ledger, kept = _reader(world, proxy.url), KeptHistory(tmp_path, world.federation)
     snapshot = world.rpc.call("evm_snapshot")

@@ -55,6 +55,7 @@ def second_leaf(world, index: int) -> bytes:
     return page.fragment(leaves=(item,)).to_bytes()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N5")
 def test_n5_a_second_leaf_shown_in_the_challenge_window_takes_the_certificate_back(contestable) -> None:
     world, hostile = contestable, (contestable.relayer() + 1) % 4
@@ -76,6 +77,7 @@ def test_n5_a_second_leaf_shown_in_the_challenge_window_takes_the_certificate_ba
     assert world.reasons(2)[hostile] == "V1:quarantined"
 
 
+@pytest.mark.ci
 def test_a_certificate_falls_for_nodes_that_were_restarted_meanwhile_too(contestable) -> None:
     world, hostile = contestable, (contestable.relayer() + 1) % 4
     world.run(1)
@@ -109,6 +111,7 @@ class TwoCommitments(Validator):
         )
 
 
+@pytest.mark.ci
 def test_two_score_commitments_silence_their_author(world) -> None:
     hostile = (world.relayer() + 1) % 4
     agent = world.agents[hostile]
@@ -125,6 +128,7 @@ def test_two_score_commitments_silence_their_author(world) -> None:
     assert after.trainer.b > before.trainer.b
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V7")
 def test_v7_scores_of_a_culprit_that_no_outcome_has_charged_are_in_no_notebook(revealed) -> None:
     """A new epoch seats it again, and it may reveal; nobody takes note."""
@@ -146,6 +150,7 @@ class TwoReceipts(Relayer):
         self._publisher.publish_with_backoff(RECEIPT, f"lie {leaf.index}", lie.to_bytes())
 
 
+@pytest.mark.ci
 def test_two_receipts_remove_the_relayer_before_it_seals(world) -> None:
     hostile = world.relayer()
     agent = world.agents[hostile]
@@ -158,6 +163,7 @@ def test_two_receipts_remove_the_relayer_before_it_seals(world) -> None:
     assert world.reasons(last)[hostile] in ("V1:proven-fault", "V1:quarantined")
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V4")
 def test_v4_two_certificates_are_one_too_many(revealed) -> None:
     """A validator that signs the outcome of every proposal that it hears."""
@@ -187,6 +193,7 @@ def test_v4_two_certificates_are_one_too_many(revealed) -> None:
     assert world.reasons(1)[hostile] == "V1:proven-fault"
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V5")
 def test_v5_a_quorum_that_certifies_a_wrong_median_is_removed_and_the_round_undone(
     contestable, monkeypatch
@@ -217,6 +224,7 @@ def test_v5_a_quorum_that_certifies_a_wrong_median_is_removed_and_the_round_undo
     assert "open epoch" in world.steps()
 
 
+@pytest.mark.ci
 def test_a_proof_that_the_contract_refuses_stops_nobody(world) -> None:
     """A conflict that somebody else was convicted of, or that is none: the round goes on."""
     hostile = (world.relayer() + 1) % 4
@@ -232,6 +240,7 @@ def test_a_proof_that_the_contract_refuses_stops_nobody(world) -> None:
     assert "reverted" in world.steps()
 
 
+@pytest.mark.ci
 def test_a_branch_that_gives_leaves_more_time_convicts_no_relayer(new_world) -> None:
     """The same round opens later on another branch: what was acknowledged about it before stays promised."""
     world = new_world(config={"min_updates": 1})
@@ -267,6 +276,7 @@ def test_a_set_with_the_right_root_and_wrong_signatures_is_not_taken_for_the_sea
     assert page.sealed == known.sealed
 
 
+@pytest.mark.ci
 def test_who_is_seated_again_with_the_same_key_is_convicted_again(new_world) -> None:
     world = new_world(owner=OWNER.address)
     world.start()

@@ -30,6 +30,7 @@ def owned(new_world, request):
     return world
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N14", "N13")
 def test_who_joins_is_on_the_committee_of_the_next_epoch_and_without_weight_at_first(owned) -> None:
     after = replace(owned.config, committee=(1, 2, 3, 4), min_updates=3)
@@ -56,6 +57,7 @@ def test_who_joins_is_on_the_committee_of_the_next_epoch_and_without_weight_at_f
     assert 4 in signers
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N14")
 def test_a_node_that_leaves_is_absent_and_a_new_key_keeps_index_and_reputation(owned) -> None:
     before = owned.agents[0].reputations()
@@ -86,6 +88,7 @@ def _assert_left_once_the_owner_announces_other_rules(owned: Any, obstacle: str)
     assert owned.reasons(4) == ["admitted"] * NODES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -153,6 +156,7 @@ def test_a_configuration_that_nobody_has_stops_the_round_and_nothing_else(owned)
     assert owned.view().certified[-1].config_hash == after.hash()
 
 
+@pytest.mark.ci
 def test_a_branch_without_the_epoch_is_followed_too(owned) -> None:
     owned.announce(replace(owned.config, min_updates=3), {})
     owned.run(2)

@@ -103,6 +103,7 @@ def study(new_world):
     return found
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("hidden", [True, slow(False)])
 def test_a_plan_waits_for_a_member_that_is_down_and_ends_after_its_last_sum(study, hidden):
     found = study(Stake(0), hidden=hidden)
@@ -153,6 +154,7 @@ def test_a_question_that_is_opened_twice_has_the_same_total(study):
     assert progress_of(found.world.agents[0].base_model()).sums[0].total == first
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("hidden", [slow(True), False])
 def test_a_member_answers_from_no_other_rows_than_at_first(study, hidden):
     found = study(hidden=hidden)

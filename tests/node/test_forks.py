@@ -20,6 +20,7 @@ def _fork(world: Any, snapshot: str, empty_blocks: int) -> None:
         world.rpc.call("evm_mine")
 
 
+@pytest.mark.slow
 @pytest.mark.threat("C1")
 @pytest.mark.parametrize(
     ("phase", "empty_blocks"),
@@ -106,6 +107,7 @@ def _lie(world: Any, distort: Any) -> None:
     world.start(0)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C5")
 def test_an_endpoint_that_changes_an_event_is_found_out(world) -> None:
     world.run(1)
@@ -116,6 +118,7 @@ def test_an_endpoint_that_changes_an_event_is_found_out(world) -> None:
             world.agents[0].step()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C5")
 def test_an_endpoint_that_hides_an_event_is_found_out_at_the_next_one(world) -> None:
     world.run(1)
@@ -124,6 +127,7 @@ def test_an_endpoint_that_hides_an_event_is_found_out_at_the_next_one(world) -> 
         world.agents[0].step()
 
 
+@pytest.mark.ci
 def test_events_of_another_branch_are_read_again_instead_of_called_a_lie(world) -> None:
     world.run(1, until=lambda: world.phase() is Phase.SEALED)
     agent, snapshot = world.agents[0], world.rpc.call("evm_snapshot")
@@ -148,6 +152,7 @@ def test_events_of_another_branch_are_read_again_instead_of_called_a_lie(world) 
     assert agent.view.transcript == world.gateway().transcript()
 
 
+@pytest.mark.ci
 def test_a_view_replays_what_the_contract_says(world) -> None:
     world.run(2, asleep=lambda index: index in (1, 2) and world.view().round == 2)
     world.run(3)

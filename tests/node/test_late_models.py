@@ -66,6 +66,7 @@ def staleness(world, number: int) -> list[int | None]:
     return [dict(verdict.measures).get("staleness") for verdict in world.verdicts(number)]
 
 
+@pytest.mark.ci
 def test_a_node_that_has_the_newest_model_trains_on_it_whatever_else_it_lacks(new_world) -> None:
     """Nobody shows it a payload of the round before; an honest update does not need that."""
     network = Silence()
@@ -77,6 +78,7 @@ def test_a_node_that_has_the_newest_model_trains_on_it_whatever_else_it_lacks(ne
     assert staleness(world, 2) == [0] * 4
 
 
+@pytest.mark.ci
 def test_a_node_to_which_nobody_shows_anything_of_a_round_still_trains_on_the_model_before(new_world) -> None:
     """It cannot know whether the federation drifts; that must not silence it.
 
@@ -116,6 +118,7 @@ def test_a_crash_between_draft_and_commitment_leaves_the_base_as_it_was_drafted(
     world.assert_one_history()
 
 
+@pytest.mark.ci
 def test_what_is_late_drifting_and_contracted_is_replayed_by_an_auditor(new_world, tmp_path) -> None:
     """Round 2 aborts in between, so the late node's base is two rounds old and one model behind."""
     drifting = {index: lambda context: honest_update(replace(context, drift=True)) for index in (0, 1)}

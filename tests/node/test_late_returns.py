@@ -34,6 +34,7 @@ def _away_until_late(world: Any, away: Collection[int], last_topic: str = "") ->
     world.heal()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("is_restarted", "last_topic"), [(True, ""), (False, ""), (True, SETTLED)])
 def test_validators_that_come_back_late_score_all_updates_and_have_theirs_scored(
     new_world, is_restarted: bool, last_topic: str
@@ -47,6 +48,7 @@ def test_validators_that_come_back_late_score_all_updates_and_have_theirs_scored
     assert world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N6", "R4")
 def test_a_validator_that_comes_back_late_finds_the_sealed_set_without_the_member_that_sealed_it(
     new_world,

@@ -76,6 +76,7 @@ def mean(number: int) -> float:
     return float(20 + 3 * series(number).train.sample()[1].mean())
 
 
+@pytest.mark.ci
 @pytest.mark.threat("D1")
 def test_d1_the_mean_of_a_single_series_is_read_from_one_update_unless_more_must_stand_behind_it(
     new_world: Callable[..., Any],
@@ -147,6 +148,7 @@ def test_d2_a_new_update_differs_from_the_last_by_as_many_series_as_are_asked_fo
     assert sendable(last, {"a": 2, "b": 2, "d": 9, "e": 9}, 3) == {*"abde"}
 
 
+@pytest.mark.ci
 @pytest.mark.threat("D3")
 def test_d3_validators_blur_their_scores_where_several_series_must_stand_behind_them(
     new_world: Callable[..., Any],

@@ -148,6 +148,7 @@ def members(
     return made
 
 
+@pytest.mark.ci
 def test_a_quorum_removes_the_lost_owner_and_then_admits_with_the_votes_cast_before(members: Members) -> None:
     members.stop(0)
     assert members.run(1, "remove", "alm") == (
@@ -172,6 +173,7 @@ def test_a_quorum_removes_the_lost_owner_and_then_admits_with_the_votes_cast_bef
     assert [open_motions(members.home(index)) for index in range(1, 5)] == [[]] * 4
 
 
+@pytest.mark.ci
 def test_votes_outlast_restarts_and_absence_and_can_be_withdrawn(members: Members) -> None:
     ledger = members.world.gateway()
     for index in (1, 2, 3):
@@ -194,6 +196,7 @@ def test_votes_outlast_restarts_and_absence_and_can_be_withdrawn(members: Member
     members.until(lambda: ledger.owner() == key(3).address)
 
 
+@pytest.mark.ci
 def test_a_lost_key_is_replaced_and_the_ownership_follows_it(members: Members) -> None:
     members.stop(0)
     members.ask(1, "alm", Peer(key(6).address))
@@ -208,6 +211,7 @@ def test_a_lost_key_is_replaced_and_the_ownership_follows_it(members: Members) -
     assert (members.world.gateway().owner(), members.file(1).config) == (key(6).address, members.world.config)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "members", [pytest.param(CONTRACT_1, marks=pytest.mark.slow), CONTRACT_2, NEWEST_CONTRACT], indirect=True
 )
@@ -227,6 +231,7 @@ def test_the_owner_alone_changes_it_twice_in_a_row_and_a_node_that_was_away_catc
     assert members.file(3) == members.file(1)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("members", [CONTRACT_2], indirect=True)
 def test_an_earlier_contract_takes_no_votes_and_keeps_its_owner(members: Members) -> None:
     for index, why in (
@@ -239,6 +244,7 @@ def test_an_earlier_contract_takes_no_votes_and_keeps_its_owner(members: Members
     assert [(one["votes"], one["awaited"]) for one in members.approve(1, "fir")] == [(0, ["alm"])]
 
 
+@pytest.mark.ci
 def test_the_owner_admits_although_too_few_validators_are_left_to_confirm_it(members: Members) -> None:
     members.stop(2, 3, 4)
     members.ask(0, "fir", Peer(key(5).address))
@@ -250,6 +256,7 @@ def test_the_owner_admits_although_too_few_validators_are_left_to_confirm_it(mem
     members.until(lambda: all(agent.witnesses.confirm_epoch() for agent in members.world.agents.values()))
 
 
+@pytest.mark.ci
 def test_an_owner_whose_file_lacks_a_late_joiner_removes_a_member(members: Members) -> None:
     backup = members.file(0)
     members.ask(0, "fir", Peer(key(5).address))
@@ -276,6 +283,7 @@ def test_a_quorum_amends_the_rules_with_the_file_that_one_of_them_proposes(membe
     assert not [*(members.home(0) / "proposals").iterdir()]
 
 
+@pytest.mark.ci
 def test_a_node_that_was_away_trusts_a_committee_of_which_it_knows_one_member(members: Members) -> None:
     members.stop(4)
     file = members.file(0)
@@ -290,6 +298,7 @@ def test_a_node_that_was_away_trusts_a_committee_of_which_it_knows_one_member(me
     members.until(lambda: members.file(4) == after and members.world.agents[4].witnesses.confirm_epoch())
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O4")
 def test_no_single_member_renames_another_or_votes_for_it(members: Members) -> None:
     members.ask(0, "fir", Peer(key(5).address))
@@ -309,6 +318,7 @@ def test_no_single_member_renames_another_or_votes_for_it(members: Members) -> N
     assert [(one["votes"], one["voters"]) for one in open_motions(members.home(3))] == [(0, [])]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O4")
 def test_of_two_keys_under_one_name_the_member_must_pick_one(members: Members) -> None:
     for index, invitee in ((1, 5), (2, 6)):
@@ -329,6 +339,7 @@ def test_damaged_votes_are_named_with_the_remedy(tmp_path: Path, text: str) -> N
         BallotBox(tmp_path).own()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O6")
 def test_the_owner_renounces_with_one_command_and_then_changes_nothing_alone(members: Members) -> None:
     ledger, nobody = members.world.gateway(members.world.store(0)), members.world.federation.contract
@@ -358,6 +369,7 @@ def test_the_owner_renounces_with_one_command_and_then_changes_nothing_alone(mem
         governance.renounce_ownership(members.home(0), members.world.rpc.url)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O6")
 def test_a_quorum_ends_the_powers_of_an_owner_that_is_away_and_fewer_do_not(members: Members) -> None:
     ledger = members.world.gateway()
@@ -370,6 +382,7 @@ def test_a_quorum_ends_the_powers_of_an_owner_that_is_away_and_fewer_do_not(memb
     members.until(lambda: ledger.owner() == members.world.federation.contract)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O6")
 def test_a_change_that_the_owner_announced_before_it_renounced_stays_a_point_of_failure(
     members: Members,

@@ -66,6 +66,7 @@ def test_with_most_messages_lost_histories_still_agree(new_world) -> None:
     assert world.view().certified[-1].round == 3
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("parted_after", ["commit", "reveal"])
 def test_parted_halves_certify_nothing_and_agree_within_ten_blocks_of_healing(
     new_world, parted_after: str
@@ -92,6 +93,7 @@ def test_parted_halves_certify_nothing_and_agree_within_ten_blocks_of_healing(
     assert world.view().block - healed <= 10
 
 
+@pytest.mark.ci
 def test_nobody_has_to_ask_for_a_payload(new_world) -> None:
     """Of n members each would ask n - 1 others n times: a billion questions a round of 1,000 members."""
     asked: list[bytes] = []
@@ -111,6 +113,7 @@ def test_nobody_has_to_ask_for_a_payload(new_world) -> None:
     assert not set(asked) & set(payloads)
 
 
+@pytest.mark.ci
 def test_a_payload_that_one_peer_has_is_pulled_by_its_hash(new_world) -> None:
     author, confidant = 0, 1
 
@@ -130,6 +133,7 @@ def test_a_payload_that_one_peer_has_is_pulled_by_its_hash(new_world) -> None:
     assert all(world.store(index).blobs.has(payload) for index in range(4))
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N6")
 def test_an_update_that_its_author_shows_to_nobody_is_withheld_and_the_round_goes_on(new_world) -> None:
     def fault(message: Message, receiver: int) -> Sequence[int]:
@@ -142,6 +146,7 @@ def test_an_update_that_its_author_shows_to_nobody_is_withheld_and_the_round_goe
     assert world.reasons(1) == ["V3:withheld", "admitted", "admitted", "admitted"]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N6")
 def test_a_validator_waits_for_a_payload_that_others_hold_and_then_signs(new_world) -> None:
     cut_off = [3]
@@ -161,6 +166,7 @@ def test_a_validator_waits_for_a_payload_that_others_hold_and_then_signs(new_wor
     assert world.view().certified[0].round == 1
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N2")
 def test_a_payload_is_shown_to_nobody_before_the_force_window_is_over(new_world) -> None:
     asked: dict[Phase, int] = {}
@@ -200,6 +206,7 @@ def test_a_payload_is_shown_to_nobody_before_the_force_window_is_over(new_world)
     assert world.transport.request(opening.index, BLOB, opening.update_hash, 1)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V3")
 def test_a_validator_that_reveals_to_one_other_only_cannot_stall_the_round(new_world) -> None:
     hostile = 3
@@ -222,6 +229,7 @@ def test_a_validator_that_reveals_to_one_other_only_cannot_stall_the_round(new_w
     assert len(RoundEvidence.from_bytes(evidence).reveals) == 4, "the speaker has asked the confidant"
 
 
+@pytest.mark.ci
 @pytest.mark.threat("B8")
 def test_a_proposer_has_as_many_proposals_judged_as_the_committee_has_members(revealed, monkeypatch) -> None:
     world, judged = revealed, []
@@ -254,6 +262,7 @@ def test_a_proposal_out_of_turn_is_not_judged(revealed) -> None:
     assert agent._validator.outcome is not None
 
 
+@pytest.mark.ci
 def test_what_a_node_said_while_nobody_listened_it_says_again(world) -> None:
     world.transport = LossyTransport(lambda message, _: (0,) if message.topic == WORD else ())
     world.start()

@@ -118,6 +118,7 @@ class Failing(TinyClient):
         return super().fit(parameters, config)
 
 
+@pytest.mark.ci
 def test_shards_are_secret_until_the_reveal_survive_a_restart_and_travel_once(new_world) -> None:
     sites = Sites(new_world)
     world, sent = sites.world, Counter()
@@ -151,6 +152,7 @@ def test_a_member_that_withholds_one_shard_loses_its_update_and_the_others_nothi
     assert [verdict.reason for verdict in world.verdicts(1)] == [Reason.ADMITTED] * 3 + [Reason.WITHHELD]
 
 
+@pytest.mark.ci
 def test_a_failing_client_costs_its_round_with_one_line_and_nobody_waits_for_it(new_world) -> None:
     sites = Sites(new_world, [*tiny_clients(3), Failing(3)])
     assert sites.blocks_of(2) < 2 * (4 + WINDOWS.commit // 4)

@@ -61,6 +61,7 @@ def _bounded(agent: Any) -> None:
     assert len(node.inbox.notebook.receipts) <= 16
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("examples", [30, pytest.param(300, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("phase", [Phase.OPEN, Phase.SEALED, Phase.SCORED])
 def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int) -> None:
@@ -97,6 +98,7 @@ def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int)
     assert world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_a_statement_by_nobody_is_dropped(revealed) -> None:
     world, agent = revealed, revealed.agents[0]
     world.heal()
@@ -164,11 +166,14 @@ def test_a_signature_under_another_name_is_not_taken(world) -> None:
     assert not any(r.signer != 0 for r in agent.node.inbox.notebook.receipts.values())
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("request_", [b"", b"short", bytes(31), bytes(32), bytes(33), bytes(4096)])
 def test_a_request_for_nonsense_is_answered_with_nothing(world, request_: bytes) -> None:
     assert world.transport.request(0, BLOB, request_, 1) == b""
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N7")
 def test_a_peer_that_answers_with_other_bytes_or_too_many_is_passed_over(world, monkeypatch) -> None:
     world.run(1)
@@ -180,6 +185,7 @@ def test_a_peer_that_answers_with_other_bytes_or_too_many_is_passed_over(world, 
     assert not world.agents[0].node.fetcher.has(keccak(huge))
 
 
+@pytest.mark.ci
 @pytest.mark.threat("B2")
 def test_no_node_keeps_a_payload_longer_than_the_configuration_allows(world, monkeypatch) -> None:
     hostile = (world.relayer() + 1) % 4
@@ -209,6 +215,7 @@ def test_an_answer_longer_than_any_evidence_is_not_read(world, monkeypatch) -> N
     assert read == []
 
 
+@pytest.mark.ci
 def test_a_peer_whose_store_is_damaged_answers_with_nothing(world) -> None:
     world.run(1)
     store = world.store(2)

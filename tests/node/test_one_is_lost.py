@@ -19,6 +19,7 @@ CASES = [
 ]
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("lost", "moment"), CASES)
 def test_each_round_after_a_loss_takes_forty_blocks_at_most(new_world, lost: int, moment: str) -> None:
     world = new_world(config=FIVE, nodes=5)

@@ -15,6 +15,7 @@ from ledgerfed.replay.events import QuorumSigned
 from ledgerfed.runtime.storage.audit_export import read_history
 
 
+@pytest.mark.ci
 def test_a_quorum_opens_an_epoch_and_replaces_the_owner(new_world, tmp_path) -> None:
     world = new_world(owner=OWNER.address)
     world.start()

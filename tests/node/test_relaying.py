@@ -26,6 +26,7 @@ def _hire(world, relayer: type[Relayer], *indices: int) -> None:
         replace_relayer(agent, relayer)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R3")
 @pytest.mark.parametrize(
     ("phase", "transaction"), [(Phase.OPEN, "seal"), (Phase.SEALED, "scores"), (Phase.SCORED, "certify")]
@@ -63,6 +64,8 @@ def test_takeovers_come_one_after_the_other_and_within_the_window(world) -> None
     assert [node.timing.may_relay() for node in nodes] == [False, True, False, False], "the round is idle"
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("commit", [2, 3, 5])
 def test_even_in_the_shortest_window_everybody_has_a_turn(new_world, commit: int) -> None:
     world = new_world(config={"windows": Windows(commit, force=0, score=2, certify=2, challenge=0)})
@@ -73,6 +76,7 @@ def test_even_in_the_shortest_window_everybody_has_a_turn(new_world, commit: int
         assert node.timing.may_relay() is True
 
 
+@pytest.mark.ci
 def test_a_round_with_windows_of_four_blocks_certifies(new_world) -> None:
     world = new_world(config={"windows": Windows(commit=4, force=0, score=4, certify=4, challenge=0)})
     world.start()
@@ -96,6 +100,7 @@ def _censor(victim: int, acknowledges: bool = False) -> type[Relayer]:
     return Censor
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R1")
 def test_a_node_that_the_relayer_left_out_forces_its_leaf_and_is_admitted(world) -> None:
     _hire(world, _censor(VICTIM))
@@ -105,6 +110,7 @@ def test_a_node_that_the_relayer_left_out_forces_its_leaf_and_is_admitted(world)
     assert world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R1")
 def test_r1_a_relayer_that_leaves_out_what_it_has_acknowledged_is_convicted_by_its_receipt(world) -> None:
     relayer = world.relayer()
@@ -122,6 +128,7 @@ def test_r1_a_relayer_that_leaves_out_what_it_has_acknowledged_is_convicted_by_i
     assert world.reasons(2)[relayer] == "V1:quarantined"
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R4")
 def test_a_node_that_is_not_shown_the_set_forces_in_time_all_the_same(new_world) -> None:
     victims: set[int] = set()
@@ -158,6 +165,7 @@ def _forger(victim: int) -> type[Relayer]:
     return Forger
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R2")
 def test_nobody_signs_over_a_forged_leaf_and_the_next_round_is_none_the_worse(world) -> None:
     base, forger = world.config.genesis_model().hash(), world.relayer()
@@ -194,6 +202,7 @@ class OpeningChooser(Chooser):
     leave_out = "openings"
 
 
+@pytest.mark.ci
 @pytest.mark.threat("R6")
 @pytest.mark.parametrize("chooser", [Chooser, OpeningChooser])
 def test_a_proposal_that_leaves_somebody_out_is_not_signed_and_the_next_speaker_is_heard(
@@ -209,6 +218,7 @@ def test_a_proposal_that_leaves_somebody_out_is_not_signed_and_the_next_speaker_
     assert world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_an_acknowledged_leaf_is_sealed_even_after_the_relayer_was_killed(world) -> None:
     relayer = world.relayer()
     late = (relayer + 1) % 4
@@ -223,6 +233,7 @@ def test_an_acknowledged_leaf_is_sealed_even_after_the_relayer_was_killed(world)
     assert {leaf.index for leaf in sealed} == set(range(4)) - {late}
 
 
+@pytest.mark.ci
 def test_a_leaf_that_is_void_before_the_seal_costs_nobody_else_the_round(world, monkeypatch) -> None:
     hostile = (world.relayer() + 1) % 4
     trainer = world.agents[hostile]._trainer

@@ -28,6 +28,7 @@ def released_task(rows, closed):
     return make
 
 
+@pytest.mark.ci
 def test_agents_that_are_given_rows_or_a_task_without_a_base_class_play_a_round(world) -> None:
     ports = [world.agents[index].node.ports for index in range(3)]
     config, block, family, closed = world.config, world.deployed_in, load_family("arx"), []
@@ -53,6 +54,7 @@ def test_agents_that_are_given_rows_or_a_task_without_a_base_class_play_a_round(
     assert closed == [2]
 
 
+@pytest.mark.ci
 def test_a_sum_task_is_taken_without_summands(new_world) -> None:
     world, members = secure(new_world)
     renewed = []

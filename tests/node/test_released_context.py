@@ -36,6 +36,7 @@ def test_the_released_members_are_read_called_and_set_with_a_warning(world) -> N
     assert node.chain.head == 1234
 
 
+@pytest.mark.ci
 @pytest.mark.filterwarnings(r"ignore:\w+\(node\) is deprecated:FutureWarning")
 def test_roles_that_are_given_the_whole_context_play_a_round(world) -> None:
     agent = world.agents[world.relayer()]

@@ -66,6 +66,7 @@ def show() -> Iterator[Callable[..., Shown]]:
         yield shown
 
 
+@pytest.mark.slow
 @pytest.mark.threat("C1")
 @pytest.mark.parametrize(
     ("url", "step"),
@@ -133,6 +134,7 @@ def test_a_reorganisation_of_anvils_own_is_followed(
     world.assert_one_history()
 
 
+@pytest.mark.ci
 def test_anvils_own_word_makes_rounds_final(new_world: Callable, show: Callable[..., Shown]) -> None:
     with running_anvil("--order", "fifo", "--slots-in-an-epoch", "4") as url:
         rpc = JsonRpc(url)

@@ -344,6 +344,7 @@ def as_a_whole(played, kind, rng):
     assert kind.receive(played, sorted([*words, last], key=lambda one: one.index)), kind
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V4", "H3", "N9")
 def test_too_few_members_never_reach_a_threshold_and_enough_do(new_world, monkeypatch, tmp_path):
     played = Round(new_world, monkeypatch, tmp_path)

@@ -33,6 +33,7 @@ SUCCESSOR = key(9)
 FEDERATION = Federation(EMBEDDED_ID, b"\x11" * 20)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C6")
 def test_a_replaced_key_and_one_faulty_validator_confirm_no_transcript(new_world):
     world, made_up = new_world(owner=OWNER.address), keccak(b"a seal that only one endpoint will show")

@@ -150,6 +150,7 @@ def test_all_nodes_killed_at_any_lasting_call_end_where_they_would_have_ended(
         assert found[0] == undisturbed[0], f"killed at call {kill_at}: another history"
 
 
+@pytest.mark.ci
 def test_one_node_that_is_killed_and_comes_back_with_an_empty_inbox_keeps_up(world) -> None:
     for phase in (Phase.OPEN, Phase.SEALED, Phase.SCORED):
         number = world.view().round or 1
@@ -160,6 +161,7 @@ def test_one_node_that_is_killed_and_comes_back_with_an_empty_inbox_keeps_up(wor
         assert world.reasons(number) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9", "N5")
 @pytest.mark.parametrize("phase", [Phase.OPEN, Phase.SEALED])
 def test_a_node_that_lost_its_directory_sits_out_the_round_under_way_and_goes_on(world, phase: Phase) -> None:
@@ -185,6 +187,7 @@ def test_a_node_that_lost_its_directory_sits_out_the_round_under_way_and_goes_on
     assert world.reasons(2) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9")
 def test_a_lost_directory_is_noticed_although_all_peers_were_restarted_too(world) -> None:
     world.run(1)
@@ -205,6 +208,7 @@ def test_the_first_nodes_of_a_federation_do_not_wait_for_anybody(world) -> None:
     assert "sit out" not in world.steps()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("P2")
 def test_a_damaged_blob_is_pulled_again(world) -> None:
     world.run(1)
@@ -217,6 +221,7 @@ def test_a_damaged_blob_is_pulled_again(world) -> None:
     assert world.store(2).blobs.get(digest)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V4")
 def test_a_validator_never_certifies_a_second_outcome_not_even_after_a_restart(new_world) -> None:
     ear, mute = Ear(), [SIGNATURE]

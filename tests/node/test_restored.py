@@ -67,6 +67,7 @@ def _pass(world: Any, blocks: int) -> None:
     ledger.wait_for_block(ledger.block_number() + blocks)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9", "N5")
 @pytest.mark.parametrize("said", ["leaf", "scores"])
 def test_a_restored_node_never_contradicts_what_it_said_after_the_backup(
@@ -95,6 +96,7 @@ def test_a_restored_node_never_contradicts_what_it_said_after_the_backup(
     assert world.reasons(world.view().certified[-1].round) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9", "V4")
 def test_a_restored_validator_certifies_no_second_outcome(new_world: Callable, tmp_path: Path) -> None:
     """The backup is from before its certificate; then somebody proposes evidence that lacks a reveal."""
@@ -119,6 +121,7 @@ def test_a_restored_validator_certifies_no_second_outcome(new_world: Callable, t
     assert world.steps(node).count("certify") == 1
 
 
+@pytest.mark.ci
 def test_a_restored_node_still_opens_the_update_that_its_backup_knows(
     new_world: Callable, tmp_path: Path
 ) -> None:
@@ -135,6 +138,7 @@ def test_a_restored_node_still_opens_the_update_that_its_backup_knows(
     assert "score" not in world.steps(LOSER)
 
 
+@pytest.mark.ci
 def test_nodes_that_all_start_late_in_a_window_hear_each_other_before_they_score(new_world: Callable) -> None:
     world = new_world()
     world.start()

@@ -76,6 +76,7 @@ def said(world, index: int, step: str) -> list[str]:
     return [p.detail for p in world.seen if (p.index, p.step) == (index, step)]
 
 
+@pytest.mark.ci
 def test_rounds_end_with_convergence_and_a_member_with_too_few_events_only_scores(sites, cases) -> None:
     cases[3] = 6
     sites.start()

@@ -65,6 +65,7 @@ def transactions(world: Any, blocks: int) -> int:
     return sum(len(block["transactions"]) for block in found)
 
 
+@pytest.mark.ci
 def test_without_new_rows_nobody_sends_anything_and_new_rows_bring_the_next_round(growing: Any) -> None:
     pass_blocks(growing, IDLE)
     assert transactions(growing, IDLE) == 0
@@ -81,6 +82,7 @@ def test_without_new_rows_nobody_sends_anything_and_new_rows_bring_the_next_roun
     assert transactions(growing, IDLE) == 0
 
 
+@pytest.mark.ci
 def test_on_contract_2_a_member_that_alone_has_news_asks_once(new_world: Callable[..., Any]) -> None:
     growing = resting(new_world(news_rows=1, contract=CONTRACT_2))
     pass_blocks(growing, 15)
@@ -94,6 +96,7 @@ def test_on_contract_2_a_member_that_alone_has_news_asks_once(new_world: Callabl
     assert growing.steps().count("abort") == 2
 
 
+@pytest.mark.ci
 def test_news_late_in_an_open_window_leave_the_others_time_to_join(growing: Any) -> None:
     pass_blocks(growing, 6)
     for index in (0, 1, 2):
@@ -103,6 +106,7 @@ def test_news_late_in_an_open_window_leave_the_others_time_to_join(growing: Any)
     assert not {"abort", "force"} & set(growing.steps())
 
 
+@pytest.mark.ci
 def test_on_contract_2_a_round_that_failed_for_another_reason_is_tried_again_ever_more_seldom(
     new_world: Callable[..., Any],
 ) -> None:
@@ -116,6 +120,7 @@ def test_on_contract_2_a_round_that_failed_for_another_reason_is_tried_again_eve
     assert world.reasons(world.view().certified[-1].round) == ["admitted"] * NODES
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("contract", "before"), [(CONTRACT_2, ["abort"]), (CONTRACT_3, [])])
 def test_an_announced_epoch_begins_although_nobody_has_news(
     new_world: Callable[..., Any], contract: Any, before: list[str]
@@ -133,6 +138,7 @@ def test_a_node_remembers_after_a_restart_what_the_federation_has_learnt_from_it
     assert transactions(growing, IDLE) == 0
 
 
+@pytest.mark.ci
 def test_a_lone_leaf_waits_for_free_and_reaches_a_node_that_restarts_twice(growing: Any) -> None:
     growing.tables[2].rows += 1
     pass_blocks(growing, 15)
@@ -147,6 +153,7 @@ def test_a_lone_leaf_waits_for_free_and_reaches_a_node_that_restarts_twice(growi
     assert not {"abort", "force"} & set(growing.steps())
 
 
+@pytest.mark.ci
 def test_after_a_pause_a_round_takes_the_force_window_and_three_blocks(growing: Any) -> None:
     pass_blocks(growing, 30)
     begun = growing.gateway().block_number()
@@ -157,6 +164,7 @@ def test_after_a_pause_a_round_takes_the_force_window_and_three_blocks(growing: 
     assert growing.view().certified[-1].block - begun == growing.config.windows.force + 3
 
 
+@pytest.mark.ci
 def test_after_a_pause_a_slow_member_is_waited_for(growing: Any) -> None:
     pass_blocks(growing, 30)
     for table in growing.tables.values():
@@ -170,6 +178,7 @@ def test_after_a_pause_a_slow_member_is_waited_for(growing: Any) -> None:
     assert "force" not in growing.steps()
 
 
+@pytest.mark.ci
 def test_after_a_pause_a_dead_relayer_is_passed_over(growing: Any) -> None:
     pass_blocks(growing, 32)
     dead, begun = growing.view().turns[0], growing.gateway().block_number()
@@ -184,6 +193,7 @@ def test_after_a_pause_a_dead_relayer_is_passed_over(growing: Any) -> None:
     assert "abort" not in growing.steps()
 
 
+@pytest.mark.ci
 def test_a_restored_node_that_an_idle_round_needs_ends_it_once(new_world: Callable[..., Any]) -> None:
     world = resting(new_world(news_rows=1, config={"min_updates": NODES}))
     pass_blocks(world, 15)

@@ -22,6 +22,7 @@ from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.series import split
 
 
+@pytest.mark.ci
 def test_honest_nodes_share_one_history_and_nobody_waits_for_a_deadline(world) -> None:
     mined = world.run(3)
     world.assert_one_history()
@@ -33,6 +34,7 @@ def test_honest_nodes_share_one_history_and_nobody_waits_for_a_deadline(world) -
     assert kinds == ["seal", "scores"] * 3
 
 
+@pytest.mark.ci
 def test_the_model_is_the_exact_pooled_fit_of_what_was_admitted(world) -> None:
     world.run(1)
     agent = world.agents[0]
@@ -65,6 +67,7 @@ def test_the_same_inputs_give_the_same_models_in_another_federation(new_world) -
     assert len(set(models[0])) == 2
 
 
+@pytest.mark.ci
 def test_a_node_that_was_away_for_rounds_catches_up_and_takes_part_again(world) -> None:
     world.run(2, asleep={3})
     assert world.reasons(1) == ["admitted", "admitted", "admitted", "absent"]
@@ -74,6 +77,7 @@ def test_a_node_that_was_away_for_rounds_catches_up_and_takes_part_again(world) 
     assert world.reasons(3) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_a_node_knows_whose_part_of_the_step_under_way_has_come(world) -> None:
     seen: dict[int, set[int]] = {}
 
@@ -89,6 +93,7 @@ def test_a_node_knows_whose_part_of_the_step_under_way_has_come(world) -> None:
     assert seen[Phase.SCORED] <= {0, 1, 2}
 
 
+@pytest.mark.ci
 def test_only_the_committee_is_waited_for_when_an_outcome_is_to_be_signed(new_world) -> None:
     world = new_world(config={"depth": 3}, nodes=5)
     world.start()
@@ -103,6 +108,8 @@ def test_only_the_committee_is_waited_for_when_an_outcome_is_to_be_signed(new_wo
     assert awaited == {Phase.OPEN: {*range(5)}, Phase.SEALED: {*range(5)}, Phase.SCORED: {*range(4)}}
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(("phase", "heard"), [(Phase.SEALED, [0, 1, 2, 3]), (Phase.SCORED, [2, 3])])
 def test_a_round_that_half_of_the_committee_left_does_not_look_like_one_without_news(
     world, phase: Phase, heard: list[int]
@@ -116,6 +123,7 @@ def test_a_round_that_half_of_the_committee_left_does_not_look_like_one_without_
     assert agent.last_heard() == heard
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V3")
 def test_f_silent_validators_do_not_stop_a_round(world) -> None:
     silent = 2
@@ -143,6 +151,7 @@ def test_more_than_f_silent_validators_abort_the_round_and_nothing_is_lost(world
     assert world.reasons(3) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_too_few_leaves_abort_the_round_on_an_earlier_contract(new_world) -> None:
     world = new_world(contract=CONTRACT_2)
     world.start()
@@ -151,6 +160,7 @@ def test_too_few_leaves_abort_the_round_on_an_earlier_contract(new_world) -> Non
     assert [done.round for done in world.view().certified] == [2]
 
 
+@pytest.mark.ci
 def test_a_node_that_cannot_fit_sits_out_and_validates_all_the_same(new_world) -> None:
     ready: list[bool] = []
 
@@ -178,6 +188,7 @@ class FewRows:
         return Reading((prepare(found, split(found, holdout=40, train=8, test=30), BASIS),))
 
 
+@pytest.mark.ci
 def test_an_honest_update_that_others_would_refuse_is_not_sent(new_world) -> None:
     world = new_world()
     world.tables = {1: FewRows()}
@@ -191,6 +202,7 @@ def test_an_honest_update_that_others_would_refuse_is_not_sent(new_world) -> Non
     )
 
 
+@pytest.mark.ci
 def test_an_update_that_no_payload_can_hold_makes_the_node_sit_out(new_world) -> None:
     def overflow(context):
         return replace(honest_update(context), z=(1 << 40,) * 3)
@@ -246,6 +258,7 @@ def test_an_agent_has_the_receipts_of_its_leaf(world) -> None:
         ] == [(relayer, index)]
 
 
+@pytest.mark.ci
 def test_a_node_that_cannot_have_the_newest_model_trains_on_the_one_before(new_world):
     """Node 3 sleeps through round 1, and nobody shows it the model that came out of it."""
     hidden: set[bytes] = set()
@@ -266,6 +279,7 @@ def test_a_node_that_cannot_have_the_newest_model_trains_on_the_one_before(new_w
     world.assert_one_history()
 
 
+@pytest.mark.ci
 def test_the_drift_that_nodes_report_stands_in_the_manifest(new_world):
     def drifting(context):
         return honest_update(replace(context, drift=True))

@@ -53,6 +53,7 @@ def batches_in_sums(watched, member):
     return [made.index(one.values) for summed in watched.sums() for one in summed if one.member == member]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H2")
 @pytest.mark.parametrize(
     ("nodes", "holders", "step"),
@@ -157,6 +158,7 @@ def _fork_to_another_roster(watched):
     watched.start(0, 1, 2, 3)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H2", "H3")
 def test_a_reorganisation_with_another_roster_opens_no_second_sum(watch):
     watched = watch()

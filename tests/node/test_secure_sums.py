@@ -15,6 +15,7 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.simulation.sum_run import SumRun
 
 
+@pytest.mark.ci
 def test_nodes_certify_the_exact_sums_and_the_models_of_a_run_in_memory(new_world):
     world, members = secure(new_world, nodes=5)
     world.start()
@@ -33,6 +34,7 @@ def test_nodes_certify_the_exact_sums_and_the_models_of_a_run_in_memory(new_worl
     assert run.reputations == last.reputations
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H1")
 def test_no_share_is_left_in_any_directory_once_its_batch_is_over(new_world):
     world, _ = secure(new_world)
@@ -49,6 +51,7 @@ def test_no_share_is_left_in_any_directory_once_its_batch_is_over(new_world):
     assert stored() == 0
 
 
+@pytest.mark.ci
 def test_too_few_members_with_a_batch_spend_nothing_and_send_no_transaction(new_world):
     world, members = secure(new_world)
     members[0].batches = members[1].batches = 1
@@ -72,6 +75,7 @@ def test_a_node_whose_task_makes_open_updates_does_not_start_in_a_secure_federat
         world.start(0)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H1")
 @pytest.mark.parametrize("voters", [(), (0, 1, 2)], ids=["owner", "quorum"])
 def test_members_deal_to_a_new_key_only_if_a_quorum_has_seated_it(new_world, voters):

@@ -63,6 +63,7 @@ def test_one_series_is_sent_as_it_is() -> None:
     assert add_up([update]) is update
 
 
+@pytest.mark.ci
 def test_members_with_very_different_numbers_of_series_are_admitted_and_train_one_model(world) -> None:
     for index, series in enumerate((1, 12, 1, 4)):
         mine = tuple(prepared(1000 * index + number) for number in range(series))
@@ -73,6 +74,7 @@ def test_members_with_very_different_numbers_of_series_are_admitted_and_train_on
     assert world.reasons(1) == world.reasons(2) == ["admitted"] * NODES
 
 
+@pytest.mark.ci
 def test_a_series_that_cannot_be_fitted_is_left_out_and_named(world) -> None:
     flat = replace(panel(7), name="dead sensor", target=np.full(160, 5.0))
     world.tables[0] = same(Reading((prepared(0), prepared(0, rows=flat), prepared(8))))
@@ -83,6 +85,7 @@ def test_a_series_that_cannot_be_fitted_is_left_out_and_named(world) -> None:
     assert told.startswith("'dead sensor' is left out: ")
 
 
+@pytest.mark.ci
 def test_a_member_whose_series_are_too_short_gets_the_model_of_the_others(world) -> None:
     world.tables[1] = same(Reading((), ("'new' is too short",)))
     world.news_rows = 1
@@ -95,6 +98,7 @@ def test_a_member_whose_series_are_too_short_gets_the_model_of_the_others(world)
     assert "certify" in world.steps(1, 1), "it checks and signs what the others decide"
 
 
+@pytest.mark.ci
 def test_the_table_is_read_again_when_a_round_opens(world) -> None:
     table = world.tables[0] = Table((prepared(0),))
     world.start()
@@ -112,6 +116,7 @@ def test_the_table_is_read_again_when_a_round_opens(world) -> None:
     assert later == [160, 160, 160]
 
 
+@pytest.mark.ci
 def test_a_member_reports_a_drift_when_a_sensible_share_of_its_series_drifts(world) -> None:
     """A quarter here: as large a share as it takes of the members."""
     steady = tuple(prepared(number) for number in range(5))

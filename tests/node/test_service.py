@@ -58,6 +58,7 @@ def _documents(world, index: int) -> list[bytes]:
     return [digest for digest in wanted if blobs.has(digest)]
 
 
+@pytest.mark.ci
 def test_a_node_that_slept_pulls_every_document_and_ends(new_world: Callable) -> None:
     world = new_world()
     world.start()
@@ -69,6 +70,7 @@ def test_a_node_that_slept_pulls_every_document_and_ends(new_world: Callable) ->
     assert len(_documents(world, 3)) == 2 * (2 + 3)
 
 
+@pytest.mark.ci
 def test_a_restart_does_not_go_through_the_history_again(new_world: Callable) -> None:
     world = new_world()
     world.start()
@@ -85,6 +87,7 @@ def test_a_restart_does_not_go_through_the_history_again(new_world: Callable) ->
     assert len(_documents(world, 3)) == 2 * (2 + 3) + 2 + 4
 
 
+@pytest.mark.ci
 def test_an_endpoint_that_fails_is_waited_for(new_world: Callable, devnet) -> None:
     world = new_world()
     world.start()
@@ -107,6 +110,7 @@ def test_an_endpoint_that_fails_is_waited_for(new_world: Callable, devnet) -> No
     assert "internal error" in told[0].detail
 
 
+@pytest.mark.ci
 def test_what_makes_an_endpoint_untrustworthy_ends_the_node(new_world: Callable, devnet) -> None:
     world = new_world()
     world.start()

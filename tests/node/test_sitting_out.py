@@ -18,6 +18,7 @@ from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.learner import NodeRisk
 
 
+@pytest.mark.ci
 def test_a_copy_of_an_earlier_round_is_not_sent_and_costs_no_reputation(world, series) -> None:
     world.run(1)
     before = world.agents[0].reputations()[3].trainer
@@ -34,6 +35,7 @@ def test_a_copy_of_an_earlier_round_is_not_sent_and_costs_no_reputation(world, s
     assert world.agents[3].under_way()["sits_out"] == {"round": 2, "why": why}
 
 
+@pytest.mark.ci
 def test_a_series_that_spoils_the_sum_is_left_out_and_the_member_is_admitted(new_world, series) -> None:
     world = new_world(config={"gates": STRICT})
     world.tables[0] = same(Reading((series[0], exploding(), series[4])))
@@ -44,6 +46,7 @@ def test_a_series_that_spoils_the_sum_is_left_out_and_the_member_is_admitted(new
     assert note.startswith("'runaway' is left out: with it the others would reject the update at gate V5")
 
 
+@pytest.mark.ci
 def test_a_member_that_sits_out_starts_no_rounds_and_returns_once_its_table_is_right(new_world) -> None:
     world, broken = new_world(config={"gates": STRICT}, news_rows=1), [Reading((exploding(),))]
     tables = {index: Growing(index) for index in range(NODES)}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 
+import pytest
 from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import BLOBS, MANIFEST, encode_archive, manifest_bytes, open_archive, write_bundle
@@ -23,6 +24,7 @@ def says(world, index: int, purpose: str) -> MemberStatement:
     return statement
 
 
+@pytest.mark.ci
 def test_statements_reach_every_member_and_the_report_and_cannot_be_changed(world, tmp_path) -> None:
     first, other = says(world, 0, "beds of next week"), says(world, 1, "shifts of nurses")
     world.run(1)

@@ -34,6 +34,7 @@ def updates_of(sites, place):
     return [digests for _, digests in held_updates(node.fetcher, node.chain.view.certified[place])]
 
 
+@pytest.mark.ci
 def test_an_aborted_rounds_shards_go_unless_a_certified_round_or_a_document_has_them(new_world) -> None:
     sites = Sites(new_world, [Varying(0), Varying(1), TinyClient(2), Varying(3)], limits={"stale_rounds": 0})
     world, blobs = sites.world, sites.world.store(0).blobs

@@ -61,6 +61,7 @@ def accept(world, *indices):
         TermsFile(home(world, index)).accept(offer.id)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O5")
 def test_a_single_person_is_not_read_after_the_owner_lowers_min_series_until_the_member_accepts(new_world):
     world = people(new_world)
@@ -89,6 +90,7 @@ def test_a_single_person_is_not_read_after_the_owner_lowers_min_series_until_the
     assert (open_offers(home(world, 0)), world.agents[0].under_way()["sits_out"]) == ((), None)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O5")
 def test_a_member_without_a_record_keeps_its_first_terms_though_a_quorum_voted_and_goes_on_once_undone(
     new_world,
@@ -133,6 +135,7 @@ def test_an_acceptance_does_not_cover_the_change_that_replaces_it(new_world):
     assert not world.agents[0].node.consenting.is_given
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O5", "H1")
 def test_nothing_is_dealt_to_holders_that_the_owner_chose_until_the_members_accept(new_world):
     world, members = secure(new_world, nodes=5, owner=OWNER.address)
@@ -149,6 +152,7 @@ def test_nothing_is_dealt_to_holders_that_the_owner_chose_until_the_members_acce
     assert world.reasons(next_certified(world)) == ["admitted"] * 5
 
 
+@pytest.mark.ci
 @pytest.mark.threat("O5")
 def test_no_node_follows_an_epoch_with_weaker_privacy_and_each_names_what_it_discloses(new_world):
     world, members = secure(new_world, owner=OWNER.address)

@@ -13,6 +13,7 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.transcript import Phase
 
 
+@pytest.mark.ci
 def test_a_reveal_that_came_before_the_anchored_set_counts_when_the_set_comes(revealed) -> None:
     full = revealed.agents[0].node.inbox.notebook
     late = Notebook(full.config, full.view)
@@ -27,6 +28,7 @@ def test_a_reveal_that_came_before_the_anchored_set_counts_when_the_set_comes(re
     assert late.openings == full.openings
 
 
+@pytest.mark.ci
 def test_a_payload_that_was_lost_on_the_way_once_is_asked_for_again_before_scoring(new_world) -> None:
     lost: set[tuple[int, int]] = set()
 
@@ -67,6 +69,7 @@ def test_a_node_that_waits_for_bytes_lets_the_chain_go_on(new_world) -> None:
     assert world.steps(0).count("wait") == 1
 
 
+@pytest.mark.ci
 @pytest.mark.threat("B3")
 def test_a_node_does_not_wait_while_its_evidence_is_encoded_for_another_member(revealed, monkeypatch) -> None:
     """With a thousand members that takes so long that a few questions at once would hold up every step."""

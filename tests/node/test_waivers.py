@@ -62,6 +62,7 @@ def hosted(new_world, devnet):
         yield Hosted(world, devnet.chain, stack)
 
 
+@pytest.mark.ci
 def test_a_silent_member_keeps_both_windows_and_its_waiver_ends_them(hosted):
     for phase, number, blocks in ((Phase.SEALED, 1, 6), (Phase.OPEN, 2, 10)):
         hosted.reach(phase, number)
@@ -75,6 +76,7 @@ def test_a_silent_member_keeps_both_windows_and_its_waiver_ends_them(hosted):
     assert hosted.world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_a_member_that_was_left_out_waives_only_after_forcing_and_all_must_waive_anew(hosted, monkeypatch):
     world = hosted.world
     victim = (world.relayer() + 1) % 4
@@ -94,6 +96,7 @@ def test_a_member_that_was_left_out_waives_only_after_forcing_and_all_must_waive
     assert world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_a_member_that_gets_a_proof_takes_its_waiver_back_and_the_certificate_falls(hosted):
     world = hosted.world
     hosted.reach(Phase.OPEN, 2)
@@ -107,6 +110,7 @@ def test_a_member_that_gets_a_proof_takes_its_waiver_back_and_the_certificate_fa
     assert (world.view().round, world.view().phase) == (1, Phase.SCORED)
 
 
+@pytest.mark.ci
 def test_a_member_that_still_trains_and_another_study_keep_the_challenge_window(hosted, new_world):
     world = hosted.world
     world.run(1)

@@ -46,6 +46,7 @@ def _only_seen_now(world: Any) -> Iterator[None]:
     world.rpc.call("evm_mine")
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C6")
 def test_no_update_is_opened_after_a_seal_that_nobody_else_sees(world, store) -> None:
     """Who has not committed yet would know the victim's update then, and could copy or answer it."""
@@ -70,6 +71,7 @@ def test_no_update_is_opened_after_a_seal_that_nobody_else_sees(world, store) ->
     assert [world.reasons(number) for number in (1, 2)] == [["admitted"] * NODES] * 2
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C6", "V1")
 def test_no_scores_are_shown_before_a_quorum_has_committed_to_its_own(world, store) -> None:
     """Who has not committed yet could pass the victim's scores off as its own."""
@@ -116,6 +118,7 @@ def _wait_for_window(ledger: Any) -> None:
     ledger.wait_for_block(ledger.state().end)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C6")
 def test_no_epoch_is_followed_and_no_model_used_that_nobody_else_sees(
     new_world: Callable[..., Any], store: Store
@@ -188,6 +191,7 @@ class Late:
         return self._ledger.block_number() - 2
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C6")
 def test_a_member_whose_endpoint_is_two_blocks_behind_is_in_every_round(
     new_world: Callable[..., Any],
@@ -201,6 +205,7 @@ def test_a_member_whose_endpoint_is_two_blocks_behind_is_in_every_round(
     assert "unconfirmed" not in world.steps()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C6")
 @pytest.mark.parametrize("members", [2, 3])
 def test_a_small_federation_needs_no_more_members_than_its_quorum(

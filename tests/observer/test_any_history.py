@@ -101,6 +101,7 @@ def _act(chain: SimulatedFederation, action: str | int | tuple[str, int, int], b
             chain.mine()
 
 
+@pytest.mark.slow
 @settings(max_examples=settings.default.max_examples // 3)
 @given(history=st.lists(ACTIONS, max_size=18))
 @example(history=[("dispute", 0, 0), ("dispute", 1, 0), "step", "step", "step"])  # no quorum is left

@@ -72,6 +72,8 @@ def _store_unchecked(store: Store, source: Forgetful) -> None:
         )
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("C5")
 @pytest.mark.parametrize("later", [0, 30])
 def test_a_certificate_that_is_left_out_is_read_again(store, chain, later, caplog) -> None:
@@ -85,6 +87,7 @@ def test_a_certificate_that_is_left_out_is_read_again(store, chain, later, caplo
     assert "the endpoint had left out events; the index has read 1 more" in caplog.text
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("goes_on", [False, True])
 @pytest.mark.parametrize("lost", [(Certified,), (Sealed, Scored, Certified), (OwnershipProposed,)])
 def test_a_stored_index_with_a_gap_heals(store, chain, tmp_path, lost, goes_on) -> None:

@@ -195,6 +195,7 @@ def test_an_older_head_of_the_same_branch_is_waited_out(store: Store, chain: Sim
     assert (observer.last_error, observer.last_look > looked) == (None, True)
 
 
+@pytest.mark.slow_after_first
 def test_a_chain_that_moves_may_lose_final_blocks_but_no_final_certificate(
     store: Store, chain: SimulatedFederation
 ) -> None:
@@ -230,6 +231,7 @@ def test_what_is_final_is_never_taken_back(store: Store, chain: SimulatedFederat
     assert "took back block" in trouble
 
 
+@pytest.mark.slow_after_first
 def test_a_fork_deeper_than_allowed_is_never_followed(store: Store, chain: SimulatedFederation) -> None:
     chain.mine(MAX_REORG + 2)
     observer = observe(store, chain, chain.federation, FIRST_BLOCK, Finality(tag="finalized"))
@@ -325,6 +327,8 @@ def test_a_round_waits_for_its_documents(store: Store, chain: SimulatedFederatio
     assert decided(store, 1) == manifest
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("P2")
 @pytest.mark.parametrize(
     ("edit", "row"),

@@ -134,6 +134,7 @@ def test_a_round_on_chain_becomes_rows_and_ends_at_the_transcript_of_the_contrac
     assert is_sound(scene.store)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("phase", [Phase.OPEN, Phase.SEALED, Phase.SCORED])
 def test_a_reorganisation_in_every_phase_is_followed(scene: Scene, phase: Phase) -> None:
     steps = [scene.seal, scene.score, scene.certify]
@@ -156,6 +157,7 @@ def test_a_reorganisation_in_every_phase_is_followed(scene: Scene, phase: Phase)
         assert kinds == [["Sealed"], ["Scored"], ["Certified"]][phase]
 
 
+@pytest.mark.slow
 def test_the_index_stands_where_the_contract_stands_through_disputes_and_epochs(scene: Scene) -> None:
     gateway, owner = scene.gateway, NODES[0]
     assert scene.agrees()

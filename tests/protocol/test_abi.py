@@ -39,6 +39,7 @@ def _values(kind: str) -> st.SearchStrategy[Any]:
     return st.lists(_values(item), **sizes).map(tuple)
 
 
+@pytest.mark.ci
 @given(st.data())
 def test_all_that_the_contract_takes_and_says_is_written_and_read_as_by_eth_abi(data: st.DataObject) -> None:
     for types in LISTS:

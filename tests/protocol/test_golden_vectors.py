@@ -45,6 +45,8 @@ def test_every_vector_file_is_written_by_the_script(golden):
     assert sorted(golden.VECTORS) == NAMES
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("name", NAMES)
 def test_the_code_still_computes_the_pinned_vectors(name, golden, pinned):
     assert json.loads(json.dumps(golden.VECTORS[name]())) == pinned(name)

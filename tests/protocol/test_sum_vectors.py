@@ -61,6 +61,7 @@ def test_what_holders_sign_is_what_eth_account_hashes(v):
         assert _hash_eip191_message(encode_typed_data(domain, types, message)) == v[key]
 
 
+@pytest.mark.ci
 def test_the_second_verifier_takes_each_pinned_total_to_the_pinned_model(golden, pinned):
     for name, config in golden.secure_configurations().items():
         vector, model, last = pinned("secure_steps")[name], config.genesis_model(), {}

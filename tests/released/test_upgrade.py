@@ -51,6 +51,7 @@ def contents(*names):
     return [Path(name).read_bytes() for name in names]
 
 
+@pytest.mark.ci
 def test_one_command_moves_members_model_reputations_and_owner(url):
     before, original, stored = (
         read_federation_file(FILE),

@@ -60,6 +60,7 @@ def test_scores_and_public_ranges_get_more_room():
         assert [bool(said(value, "0", "1", **wide)) for value in (6, 9)] == [False, True]
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::UserWarning")
 def test_albumin_in_grams_a_litre_is_named_in_every_case_and_real_values_seldom_are():
     outcomes, tables = lf.load_liver()

@@ -53,6 +53,7 @@ def test_a_constant_variable_is_left_out_by_name():
     assert "left out 'batch'" in notes[0]
 
 
+@pytest.mark.slow
 def test_many_variables_keep_their_first_statistics_within_the_width():
     rng = np.random.default_rng(0)
     rows = pd.DataFrame(rng.normal(size=(600, 100))).add_prefix("v")

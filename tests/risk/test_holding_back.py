@@ -110,6 +110,7 @@ def test_held_back_cases_return_with_enough_new_ones_and_not_before():
     assert (member.send(rows | patients(15, 90)), member.note) == (rows | patients(15, 90), None)
 
 
+@pytest.mark.slow
 def test_the_held_back_cases_do_not_add_up_over_removals():
     rows = patients(300)
     member = having_sent(rows)
@@ -175,6 +176,7 @@ def history(seed, cases, values):
     return member.sent, sends
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("seed", range(12))
 def test_any_two_updates_differ_by_no_or_enough_rows_also_where_many_rows_are_equal(seed):
     sent, sends = history(seed, cases=1, values=4)
@@ -184,6 +186,8 @@ def test_any_two_updates_differ_by_no_or_enough_rows_also_where_many_rows_are_eq
         assert np.abs(np.subtract(*counts)).sum() not in range(1, 6)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("D6")
 @pytest.mark.parametrize("cases", [1, 4])
 @pytest.mark.parametrize("seed", range(12))

@@ -88,6 +88,8 @@ def test_shortening_moves_two_sums_apart_by_its_rounding_at_most(values, change)
     assert math.dist(one, other) <= math.hypot(*change) + 2 * math.sqrt(5)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("H8")
 @pytest.mark.parametrize("honest", [2, 13])
 def test_the_honest_members_of_the_smallest_roster_add_the_whole_noise(honest):

@@ -117,6 +117,7 @@ def test_a_patient_in_a_sum_stays_out_of_later_ones_under_another_key():
     assert not {*spends} & {*later}
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H8")
 def test_the_noise_follows_the_smallest_roster_of_the_epoch():
     (basis, members), first = hospitals(), federation().sums[0][0]
@@ -139,6 +140,7 @@ def test_a_member_sends_nothing_under_terms_that_do_not_give_their_epsilon():
         SumRun(config, tasks_of(basis, members)).play()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("epsilon", "sums"), [(1.0, 2), (8.0, 3)])
 def test_the_noisy_sums_come_near_the_true_model(epsilon, sums):
     outcomes, _ = sites(7, 1000 if sums == 2 else 300)
@@ -152,6 +154,7 @@ def test_the_noisy_sums_come_near_the_true_model(epsilon, sums):
     assert log_loss(y, risk) < log_loss(y, outcomes.true.to_numpy()) + 0.04
 
 
+@pytest.mark.slow
 def test_a_hazard_from_an_event_log_is_calibrated():
     rng, n = np.random.default_rng(0), 4000
     wear = rng.normal(size=n)

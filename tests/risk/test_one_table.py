@@ -40,6 +40,7 @@ def founded(table, time_col="ds", horizon="", **columns):
     return variables, "\n".join([*notes, *read_cohort(data, basis, Work()).notes])
 
 
+@pytest.mark.slow
 def test_one_table_without_ids_gives_the_model_of_two_tables_with_ids(fed):
     table = PLAIN.assign(unique_id=[f"row {k + 1}" for k in range(len(PLAIN))])
     two = lf.simulate_risk(
@@ -67,6 +68,7 @@ def test_a_test_table_is_measured_by_its_own_rows(fed):
     assert found.query("model == 'federated'")["auroc"].min() > 0.63
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("privacy", ["open", "secure-sum"])
 def test_survival_times_with_gaps_give_the_observed_risk_and_are_no_feature(tmp_path, privacy):
     table = TRIAL.assign(DIED=TRIAL["DIED"].map({0: "N", 1: "Y"}), NOTE="r\xe9cidive")
@@ -90,11 +92,13 @@ def test_follow_up_columns_are_named_and_baseline_columns_are_not(time_col, hori
     assert {name for name in TRIAL if repr(name) in line} == {*FOLLOW_UP, *more}
 
 
+@pytest.mark.slow
 def test_a_chosen_predictor_that_leaks_is_warned_of():
     with pytest.warns(UserWarning, match="1 column nearly gives the outcome away.*'DIED_IN_HOSPITAL'"):
         lf.simulate_risk(TRIAL, **ROLES, predictors="age,died_in_hospital")
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("rate", [-5.0, 0.0, 3.0])
 def test_strong_predictors_are_not_taken_for_a_follow_up(rate):
     rng = np.random.default_rng(1)
@@ -103,6 +107,7 @@ def test_strong_predictors_are_not_taken_for_a_follow_up(rate):
     assert "follow-up" not in founded(pd.DataFrame({"x": x, "flag": flag, "grade": grade, "DIED": y}))[1]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", ["id", "Patient ID", "USUBJID", "Nr", "centre_id"])
 def test_ids_are_no_feature_under_any_heading(name):
     ids = 1001.0 + np.arange(len(PLAIN)) + 1000 * (np.arange(len(PLAIN)) // 150)
@@ -111,12 +116,14 @@ def test_ids_are_no_feature_under_any_heading(name):
     assert repr(name) in notes
 
 
+@pytest.mark.slow
 def test_sites_may_number_their_patients_alike():
     found = lf.simulate_risk(PLAIN.assign(id=np.arange(len(PLAIN)) % 150), **ROLES)
     assert sum(map(len, found.trained.cohorts.values())) == len(PLAIN)
     assert found.predict()["id"][150] == "B/0"
 
 
+@pytest.mark.slow
 def test_a_simulation_in_memory_takes_more_sites_than_a_ledger_is_founded_with(tmp_path):
     small = trial(1, [f"small {k}" for k in range(200)], seed=2)
     table = pd.concat([trial(60, "ABCDEF"), small])[PLAIN.columns]
@@ -127,6 +134,7 @@ def test_a_simulation_in_memory_takes_more_sites_than_a_ledger_is_founded_with(t
         lf.simulate_risk(table, **ROLES, workspace=tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::pandas.errors.PerformanceWarning")
 def test_a_wide_file_is_numbered_without_a_warning_of_pandas(tmp_path):
     wide = pd.concat([PLAIN, *(PLAIN[["AGE", "SEX"]].add_suffix(f" {k}") for k in range(60))], axis=1)
@@ -187,6 +195,7 @@ def test_with_a_time_of_prediction_each_visit_has_its_own_attributes():
     assert not [column for column in found.basis.columns if column.feature == "day"]
 
 
+@pytest.mark.slow
 def test_sites_with_too_few_events_are_refused_with_the_flag_that_lets_the_command_run(tmp_path):
     events = PLAIN.groupby("SITE")["DIED"].cumsum()
     table = PLAIN[(PLAIN["DIED"] == 0) | (events <= PLAIN["SITE"].map({"A": 99, "B": 99, "C": 2, "D": 0}))]

@@ -59,6 +59,7 @@ def test_a_simulation_takes_intervals_from_a_member_that_has_all_modalities(fed)
     assert fed.coefficients().lower.notna().all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("member", ["s1", None])
 def test_intervals_of_risks_are_a_little_wider_than_with_open_updates(fed, member):
     cases = NEW[["unique_id"]].assign(**{"site": member} if member else {})
@@ -78,6 +79,7 @@ def test_a_member_with_few_cases_gets_risks_and_is_told_why_they_have_no_interva
     assert (NO_RISK_INTERVALS in found.notes) == (cases < FEWEST_CASES)
 
 
+@pytest.mark.slow
 def test_a_simulation_of_small_members_says_why_its_risks_have_no_intervals():
     fed = trained(*sites(5, FEWEST_CASES - 1, 1), privacy="secure-sum", nonlinear=False)
     with pytest.warns(UserWarning, match="the risks have no confidence intervals"):
@@ -88,6 +90,7 @@ def test_a_simulation_says_that_a_wholly_missing_modality_is_not_adjusted_for(fe
     assert any("cannot fill 'labs' in" in note for note in fed.notes)
 
 
+@pytest.mark.slow
 def test_a_member_fills_in_a_missing_modality_from_its_own_cases():
     fed, cases = trained(OUTCOMES, TABLES, **OPTIONS), NEW[["unique_id"]]
     filled, centre = (
@@ -114,6 +117,7 @@ def test_training_fills_in_what_some_cases_lack_and_not_what_all_lack(fed):
     assert len({direction_of(one, one.rows(basis), basis, b"seed") for one in (half, whole)}) == 1
 
 
+@pytest.mark.slow
 def test_own_validation_takes_out_what_a_wide_model_has_learnt_by_heart():
     rng = np.random.default_rng(0)
     X = rng.normal(size=(600, 80))
@@ -139,6 +143,7 @@ def test_a_member_outside_the_fit_has_no_weight_and_a_refit_under_way_changes_no
     assert own_weight(decided[::-1], 5, privacy) == own_weight(decided[-2::-1], 1, privacy) == 0
 
 
+@pytest.mark.slow
 def test_a_hazard_has_wide_intervals_at_times_that_the_member_has_not_seen():
     ended = np.random.default_rng(1).integers(1, 40, len(OUTCOMES))
     log = OUTCOMES.assign(ds=np.where(OUTCOMES.y == 1, ended, 45))

@@ -77,6 +77,7 @@ def test_new_twins_of_summed_patients_are_unspent_with_their_own_outcomes():
     assert outcomes == Counter(LATER["DIED"])
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "change",
     [

@@ -82,6 +82,7 @@ def extreme(cohort, *signs):
     return replace(cohort, design=replace(cohort.design, X=X), y=y)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H8")
 @pytest.mark.parametrize("k", range(6))
 def test_removing_one_of_two_patients_with_similar_ids_moves_one_sum_within_the_sensitivity(cohort, basis, k):

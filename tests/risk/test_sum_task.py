@@ -119,6 +119,7 @@ def test_repeated_cases_stay_with_their_patient_and_show_in_the_design_effect():
     assert run.last.fit.design_effect / ONE == pytest.approx(4, abs=0.01)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("intercept", "each"), [(-1.2, 400), (-5.5, 3000), (3.0, 700)])
 def test_coefficients_are_near_the_pooled_ones_however_rare_the_event(intercept, each):
     theta = np.array([1.0, 0.5, 0.0, intercept])
@@ -129,6 +130,7 @@ def test_coefficients_are_near_the_pooled_ones_however_rare_the_event(intercept,
     assert np.abs((model_to_theta(model) - pooled(basis, members)) / errors).max() < 2
 
 
+@pytest.mark.slow
 def test_a_wide_model_keeps_to_2500_numbers_and_predicts_nearly_as_the_pooled_fit():
     theta = np.r_[np.random.default_rng(1).normal(0.02, 0.12, 90), -1]
     basis, (test, *members) = generated(theta, 6, 300)
@@ -140,6 +142,8 @@ def test_a_wide_model_keeps_to_2500_numbers_and_predicts_nearly_as_the_pooled_fi
     assert log_loss(true, ours) < log_loss(true, theirs) + 0.01
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("H7")
 @pytest.mark.parametrize(("ridge", "width"), [("auto", 5), ("0", 5), ("0", 72)])
 def test_any_bounded_total_and_any_declared_cases_give_a_model(ridge, width):

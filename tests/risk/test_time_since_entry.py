@@ -39,6 +39,7 @@ def cases_of(log, table, **options):
     return basis, data, read_cohort(data, basis)
 
 
+@pytest.mark.slow
 def test_a_falling_hazard_gives_the_risk_at_entry_and_later():
     found, fed = falling()
     at_entry, severe = fed.predict(found.at(0)).risk, found.patients.severe == 1
@@ -52,6 +53,7 @@ def test_a_falling_hazard_gives_the_risk_at_entry_and_later():
         assert fed.predict(found.at(DAY_0)).risk.tolist() == at_entry.tolist()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"ridge": 1000}, {"min_events": 30}], ids=str)
 def test_wear_out_leaves_the_first_horizon_nearly_free_whatever_the_ridge_and_masks(options):
     found = study(RISING, 1200)
@@ -60,6 +62,7 @@ def test_wear_out_leaves_the_first_horizon_nearly_free_whatever_the_ridge_and_ma
     assert fed.predict(found.at(200)).risk.mean() == pytest.approx(found.risk(200).mean(), rel=0.25)
 
 
+@pytest.mark.slow
 def test_a_constant_hazard_stays_constant_and_is_uncertain_where_nobody_was_followed():
     found = study(CONSTANT)
     fed = trained(found.log, found.modalities)
@@ -69,6 +72,7 @@ def test_a_constant_hazard_stays_constant_and_is_uncertain_where_nobody_was_foll
     assert risks[5000]["risk-hi-95"].min() > 0.9 > risks[200]["risk-hi-95"].median()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [
@@ -87,6 +91,7 @@ def test_sums_follow_a_falling_and_a_rising_hazard(options):
     assert fed.predict(late.at(200)).risk.mean() == pytest.approx(late.risk(200).mean(), rel=0.35)
 
 
+@pytest.mark.slow
 def test_patients_who_enter_on_different_dates_and_are_measured_again_count_from_their_first_row():
     found = study(FALLING, 1000)
     entered = DAY_0 + pd.to_timedelta(np.random.default_rng(1).integers(0, 900, 1000), "D")
@@ -106,6 +111,7 @@ def test_patients_who_enter_on_different_dates_and_are_measured_again_count_from
     assert fed.predict(later.assign(entry=entered[:3]), recent).risk.tolist() == pytest.approx(whole.risk)
 
 
+@pytest.mark.slow
 def test_machines_that_are_first_seen_when_old_count_from_the_entry_that_the_log_states():
     found = study(RISING, 2000)
     first_seen = np.random.default_rng(1).uniform(0, 200, 2000)

@@ -31,6 +31,7 @@ def tutorial(tmp_path, monkeypatch):
     assert os.umask(before) == 0o022
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_four_threads_found_a_federation_and_each_gets_forecasts(start, stop, capfd):
     assert any("'north'" in note for note in lf.init("north.csv", target="visits"))

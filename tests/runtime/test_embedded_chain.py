@@ -76,6 +76,8 @@ def send(rpc: JsonRpc, key: LocalSigner, chain_id: int) -> None:
     until(lambda: receipt_of(rpc, keccak(raw)) is not None)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("chain_id", [EMBEDDED_ID, EARLIER_ID])
 def test_on_a_closed_chain_members_send_without_money_and_nobody_else_does_anything(
     tmp_path: Path, chain_id: int
@@ -119,6 +121,7 @@ def test_a_resting_chain_wakes_for_those_who_count_blocks() -> None:
         assert server.chain.head.header.number == 7
 
 
+@pytest.mark.ci
 def test_a_member_reads_its_copy_alone_and_nobody_takes_it_for_the_chain(tmp_path: Path, caplog) -> None:
     partner = tmp_path / "partner"
     with hosted(tmp_path / "founder") as hosting, closing(BlockCopy(partner / FOLDER)) as copy:

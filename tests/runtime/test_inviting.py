@@ -162,6 +162,7 @@ def test_a_founder_goes_on_with_the_endpoints_that_it_used_last(founder: Founder
     ]
 
 
+@pytest.mark.ci
 def test_a_partner_invites_without_the_founders_file_and_tells_no_secret(doors: dict[str, int]) -> None:
     invitation = _invite("fifth", "south")
     with _open("south", doors["south"]):

@@ -103,6 +103,7 @@ def test_a_founder_of_secure_sums_publishes_ranges_unless_it_asks_to_publish_its
         founded_basis(tmp_path, opened)
 
 
+@pytest.mark.ci
 def test_after_the_totals_a_member_has_units_and_is_told_that_there_is_no_model(tmp_path):
     north = North(tmp_path)
     north.play()
@@ -132,6 +133,7 @@ def test_odds_ratios_are_those_of_the_recorded_values(trained):
     assert found.per["age"] == float(member.basis.columns[-1].scale) != 16
 
 
+@pytest.mark.ci
 def test_risks_are_calibrated_and_the_rest_api_gives_the_same(trained):
     member = lf.open(trained.home)
     risks = member.predict().set_index("unique_id").risk
@@ -148,6 +150,7 @@ def test_a_members_weight_is_that_of_any_sum_of_the_model(trained):
     data.write(trained.home)
 
 
+@pytest.mark.ci
 def test_the_model_command_and_the_node_speak_of_sums_and_batches(trained):
     shown = called("model", "--dir", str(trained.home))
     assert shown.code == 0, shown.err

@@ -127,6 +127,7 @@ def node(tmp_path):
     return Node(tmp_path)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("D7")
 def test_the_first_model_without_a_patient_is_a_converged_one_after_a_round_without_it(node):
     last = node.converge().run.round
@@ -144,6 +145,7 @@ def test_the_first_model_without_a_patient_is_a_converged_one_after_a_round_with
     assert PATIENT not in (node.home / "withdrawals.json").read_text()
 
 
+@pytest.mark.ci
 def test_a_patient_whose_rows_are_deleted_is_known_by_the_journal_and_a_stranger_is_not(node):
     node.play()
     without_rows(node, PATIENT)
@@ -169,6 +171,7 @@ def test_a_committed_update_or_a_fresh_restore_leaves_the_state_open(node):
     assert "restored" in node.withdraw(NEWCOMER)[0]["summary"]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("D7")
 def test_a_withdrawn_patient_is_in_no_cohort_and_gets_no_prediction(node):
     member, served = lf.open(node.play().home), OwnRisks(node.home)
@@ -190,6 +193,7 @@ def test_a_running_node_drops_the_patient_at_once_even_if_its_files_are_unreadab
     assert len(files()) == 119
 
 
+@pytest.mark.ci
 def test_a_damaged_record_stops_training_and_predictions(node):
     node.play().withdraw(PATIENT)
     (node.home / "withdrawals.json").write_text(json.dumps({"version": 1}))

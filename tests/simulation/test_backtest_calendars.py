@@ -27,6 +27,7 @@ def table(times, season, names="a"):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("calendar", CALENDARS)
 def test_windows_are_the_newest_rows_with_their_own_times(calendar):
     times, season, options = CALENDARS[calendar]

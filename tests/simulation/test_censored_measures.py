@@ -38,6 +38,7 @@ def reported(fed, basis):
     return figures.rounds[-1], str(risk_sections(figures, str))
 
 
+@pytest.mark.slow
 def test_a_right_model_is_calibrated_although_most_cases_are_censored(fed):
     other = study(CONSTANT, seed=1, **SHORT)
     held = fed.held_out(other.log.drop(columns="member"), other.modalities)
@@ -56,6 +57,7 @@ def test_a_member_compares_under_censoring(fed):
     assert own.censored.min() > 200
 
 
+@pytest.mark.slow
 def test_members_report_weighted_figures_and_the_page_says_so(fed):
     last, page = reported(fed, fed.basis)
     said = last.validation

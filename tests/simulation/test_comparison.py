@@ -106,6 +106,7 @@ def test_without_the_extra_the_remedy_is_one_line(monkeypatch):
         own_models()
 
 
+@pytest.mark.slow
 def test_own_models_know_the_holidays_that_the_federation_knows():
     days = np.datetime64("2026-01-01", "s") + np.timedelta64(DAY, "s") * np.arange(77)
     holiday = (np.arange(77) % 12 == 0).astype(float)

@@ -29,6 +29,7 @@ def expected():
     return results(None)
 
 
+@pytest.mark.slow
 def test_threads_do_the_work_and_give_the_same_bits(expected):
     class Counting(ThreadPoolExecutor):
         chunks = 0

@@ -108,6 +108,7 @@ def test_a_series_that_is_left_out_of_training_gets_a_note_with_the_cause(days, 
     assert cause in note
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_three_members_and_a_young_fourth_agree_on_a_chain_as_in_memory(tmp_path):
     options = {"h": 2, "rounds": 1, "family": {FOUR[1]: "local_level"}}
@@ -136,6 +137,7 @@ def test_models_is_a_frame_of_the_users_kind_whose_key_may_be_called_model():
     assert found.filter(pl.col("model") == 1)["ledgerfed-model"].to_list() == ["theta", "global"]
 
 
+@pytest.mark.slow
 def test_a_members_family_makes_its_local_forecasts_in_every_comparison():
     families = dict.fromkeys(FOUR, "ar") | {FOUR[0]: "theta"}
     named, other = (lf.simulate(daily(90, FOUR), 12, rounds=1, family=family) for family in (families, "ar"))

@@ -36,6 +36,7 @@ def unlike_clients(members):
     return [TinyClient(k, 60 * (k + 1), np.roll([0.96, 0.02, 0.02], k), steps=10) for k in range(members)]
 
 
+@pytest.mark.slow_after_first
 @few
 def test_statistics_equal_the_pooled_ones(members):
     rows = generated(SIZES[members])
@@ -49,6 +50,7 @@ def test_statistics_equal_the_pooled_ones(members):
     assert told_once(cox.notes, members)
 
 
+@pytest.mark.slow_after_first
 @few
 def test_a_risk_model_without_a_ridge_is_the_pooled_one(members):
     outcomes, modalities = unequal_sites(members)
@@ -62,6 +64,7 @@ def test_a_risk_model_without_a_ridge_is_the_pooled_one(members):
     assert told_once(federation.notes, members)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.filterwarnings("ignore:.*cases.* count for")
 @pytest.mark.parametrize(
     ("members", "options"),
@@ -93,6 +96,7 @@ def test_two_of_three_train_beside_one_that_cannot_yet():
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", [None, "median"])
 def test_an_unlike_pair_trains_a_network_by_the_mean_and_never_stalls(rule):
     federation = lf.simulate_network(unlike_clients(2), rounds=25, rule=rule)

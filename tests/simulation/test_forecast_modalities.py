@@ -24,6 +24,7 @@ def hourly():
     return pd.concat(parts).melt(["unique_id", "ds"])
 
 
+@pytest.mark.slow
 def test_a_finer_long_table_serves_the_members_who_have_it():
     fed = lf.simulate(TARGET, h=1, modalities={"plant": hourly().query("unique_id != 'd'")})
     assert "observed: plant/sensor.mean (1 row before)" in fed.notes
@@ -31,6 +32,7 @@ def test_a_finer_long_table_serves_the_members_who_have_it():
     assert fed.refused.empty
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("zone", [None, "Europe/Berlin", "America/Chicago"])
 def test_a_forecast_uses_a_modality_up_to_the_end_of_its_cutoffs_day(zone):
     target, table = (
@@ -49,6 +51,7 @@ def test_a_forecast_uses_a_modality_up_to_the_end_of_its_cutoffs_day(zone):
     assert (forecasts(table["ds"] == end - pd.Timedelta(hours=1)) - usual)[::2] == pytest.approx(5, abs=1)
 
 
+@pytest.mark.slow
 def test_a_weekly_table_without_names_stands_for_all_series_until_its_next_row():
     rng = np.random.default_rng(2)
     weekly = pd.DataFrame({"day": DF["ds"][:160:7], "price": rng.normal(size=23)})
@@ -71,6 +74,7 @@ def test_the_loudness_of_a_daily_recording_is_a_covariate(tmp_path):
     assert errors(fed)["a"] < 2.5 < 6 < errors(fed)["b"]
 
 
+@pytest.mark.slow
 def test_settings_are_part_of_the_model_and_newer_rows_move_the_forecast():
     last = DF["ds"] == DF["ds"].max()
     fed = lf.simulate(TARGET[~last], h=1, modalities={"plant": SENSOR[~last]})
@@ -84,6 +88,7 @@ def test_settings_are_part_of_the_model_and_newer_rows_move_the_forecast():
         fed.forecast(modalities={"other": SENSOR})
 
 
+@pytest.mark.slow
 def test_static_attributes_and_useless_modalities_are_named_and_change_nothing():
     sites = pd.DataFrame({"unique_id": list("abcd"), "area": [1, 2, 3, 4]})
     noise = sensed(160, seed=5).drop(columns="y")

@@ -43,6 +43,7 @@ def column(frame, name="ds"):
     return nw.from_native(frame)[name]
 
 
+@pytest.mark.slow
 @settings(max_examples=25, derandomize=True, phases=[Phase.generate], deadline=None)
 @given(
     freq=st.sampled_from(FREQUENCIES),
@@ -66,6 +67,7 @@ def test_forecasts_continue_as_pandas_does_for_any_frequency_zone_and_gaps(freq,
     assert forecast["ds"].dtype == rows["ds"].dtype
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("backend", BACKENDS)
 @pytest.mark.parametrize(
     "times",
@@ -141,6 +143,7 @@ def test_a_frame_of_several_series_is_asked_for_its_key_column():
         lf.simulate(rows, h=1)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("backend", BACKENDS)
 def test_key_columns_come_back_apart_and_rows_to_come_need_only_some(backend):
     keys = [(1, "a / b"), (1, "tea"), (2, "tea")]

@@ -47,6 +47,7 @@ def test_a_gain_that_is_shown_comes_with_its_interval_and_members_that_stand_out
     ]
 
 
+@pytest.mark.slow
 def test_a_failed_test_names_its_cause_and_stops_no_other(monkeypatch):
     def trained(panel, *given):
         if panel.name == NAMES[0]:
@@ -81,6 +82,7 @@ def test_a_member_that_sat_out_is_not_called_refused():
     assert not refusals(replace(played, sat_out=(SatOut(1, played.names.index(NAMES[0]), "too noisy"),)))
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::UserWarning")
 def test_a_tiny_site_without_events_does_not_decide_the_mean_gain():
     rng = np.random.default_rng(3)

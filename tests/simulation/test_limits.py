@@ -101,6 +101,7 @@ def test_the_longest_horizon_on_a_long_series_takes_less_than_two_gigabytes():
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 def test_a_confirmed_date_centuries_later_gets_a_forecast(tmp_path, capsys):
     table = daily(300, ("east",))

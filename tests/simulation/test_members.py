@@ -41,6 +41,7 @@ def test_one_name_in_several_members_is_a_series_in_each_and_that_is_said(attack
     assert any(note.startswith("'main' has rows in the members alm, birch") for note in attacked.notes)
 
 
+@pytest.mark.slow
 def test_attacks_refusals_and_gains_are_those_of_members(attacked):
     assert attacked.members == FIRMS
     assert set(attacked.refused["firm"]) == {"dale"}
@@ -58,6 +59,7 @@ def test_newer_rows_of_one_member_give_forecasts_of_its_series(attacked):
     assert found.ds.min() == newer.ds.max() + pd.Timedelta(days=1)
 
 
+@pytest.mark.slow
 def test_a_member_sends_the_rows_of_all_its_series():
     panels = read_series(daily(70), 1).panels[:4]
     basis = shared_columns("y", "", DAY, 69)
@@ -74,6 +76,7 @@ def test_a_member_sends_the_rows_of_all_its_series():
     assert sent[0] / sent[1] == pytest.approx(2, rel=0.05)
 
 
+@pytest.mark.slow
 def test_numbers_as_members_stay_numbers():
     table = pl.from_pandas(daily(40)).with_columns(firm=pl.col("unique_id").rank("dense").cast(pl.Int64) % 4)
     fed = lf.simulate(table, 2, {3: "free rider"}, member_col="firm")
@@ -81,6 +84,7 @@ def test_numbers_as_members_stay_numbers():
     assert set(fed.refused["firm"]) == {3}
 
 
+@pytest.mark.slow
 def test_series_are_dealt_into_members_on_request():
     fed = lf.simulate(daily(40), 2, n_members=4)
     assert fed.trained_together
@@ -94,6 +98,7 @@ def test_with_one_member_each_series_is_forecast_alone():
     assert any("the table has 1 (alm)" in note for note in fed.notes)
 
 
+@pytest.mark.slow
 def test_each_member_has_the_holidays_of_its_country():
     days = pd.date_range("2023-01-01", "2025-07-03")
     table = daily(len(days), ("a", "b")).assign(ds=[*days, *days], firm=lambda df: df.unique_id.str.upper())
@@ -121,6 +126,7 @@ def test_a_mistake_about_members_is_one_line(change, options, error, said):
         lf.simulate(shops(20).assign(**change), 2, **{"member_col": "firm", **options})
 
 
+@pytest.mark.slow
 def test_members_of_several_series_certify_the_same_model_on_a_chain(tmp_path):
     table = shops(firms=FIRMS[:4])
     on_chain = lf.simulate(table, 3, member_col="firm", rounds=1, workspace=tmp_path / "chain")

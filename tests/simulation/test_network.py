@@ -51,6 +51,7 @@ class Failing(TinyClient):
         self.fit = fit
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("steps", [0, 2])
 @pytest.mark.parametrize(
     ("fit", "said"),
@@ -80,6 +81,7 @@ def test_a_hanging_client_sits_out_after_the_time_limit():
     assert fed.verdicts().verdict.tolist() == [*["admitted"] * 4, "absent"]
 
 
+@pytest.mark.slow
 def test_gossip_on_a_ring_teaches_classes_that_only_other_members_have():
     def clients():
         return [TinyClient(seed, shares=np.eye(3)[seed % 3], steps=1) for seed in range(6)]
@@ -153,6 +155,7 @@ def test_nodes_on_a_chain_certify_the_same_model(tmp_path):
     assert on_chain.verdicts().bytes.tolist() == in_memory.verdicts().bytes.tolist()
 
 
+@pytest.mark.slow
 def test_the_example_on_the_first_page_runs_as_printed(tmp_path, monkeypatch):
     page = (Path(__file__).parents[2] / "README.md").read_text("utf-8")
     (example,) = (code for code in re.findall(r"```python\n(.*?)```", page, re.DOTALL) if "_network" in code)

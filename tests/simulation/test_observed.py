@@ -14,6 +14,7 @@ from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 from ledgerfed.tasks.forecast.simulation.rounds import play
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rho", [0.0, pytest.param(0.95, marks=pytest.mark.slow)])
 def test_a_sensor_serves_those_who_have_it_and_does_not_harm_the_member_who_lacks_it(rho):
     df = sensed(300, rho=rho)
@@ -27,6 +28,7 @@ def test_a_sensor_serves_those_who_have_it_and_does_not_harm_the_member_who_lack
     assert "d: no readings of 'sensor'; forecast without it" in fed.notes
 
 
+@pytest.mark.slow
 def test_useless_columns_leave_the_model_as_it_is_and_the_useful_lag_is_found_among_them():
     df = sensed(120, lag=3, useless=20)
     df["noise0"] = df["noise1"] > 2  # a rare flag
@@ -38,6 +40,7 @@ def test_useless_columns_leave_the_model_as_it_is_and_the_useful_lag_is_found_am
         lf.simulate(df, h=1, ignore="censor")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("freq", ["D", pytest.param("h", marks=pytest.mark.slow)])
 def test_cross_validation_uses_no_reading_after_its_cutoff(freq):
     df = sensed(160, "abcd" if freq == "h" else "a", rho=0.8, freq=freq)
@@ -54,6 +57,7 @@ def test_cross_validation_uses_no_reading_after_its_cutoff(freq):
     assert np.abs(forecasts(df["ds"] == cutoff) - usual).max() > 5
 
 
+@pytest.mark.slow
 def test_intervals_widen_where_the_sensor_is_not_known_any_more_and_when_it_is_late():
     df = sensed(members="a", lag=2)
     fed = lf.simulate(df, h=3)
@@ -111,6 +115,7 @@ def test_a_pretrained_model_does_not_halve_the_sensors_effect():
     assert np.ptp(found.bands[80]) < 6
 
 
+@pytest.mark.slow
 def test_a_series_too_short_to_train_gets_the_sensors_effect_from_the_others():
     df = sensed(members="abcde")
     found = lf.simulate(df[(df["unique_id"] != "e") | (df.index >= 984)], h=1).forecasts().found[-1]

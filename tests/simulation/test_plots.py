@@ -72,6 +72,7 @@ def test_forecasts_follow_the_last_value_on_the_series_own_calendar(options, now
     assert past.get_xdata()[-1] < now
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("name", "shown"),
     [("Plan $5 to $10", "Plan $5 to $10"), ("Tier_$5_$10", "Tier_$5_$10"), ("\x1b[31mred", r"\x1b[31mred")],

@@ -62,6 +62,7 @@ def test_a_modality_that_is_left_out_empty_or_of_other_units_gives_the_same_risk
         assert fed.predict(CASES[:20], {"patients": patients, "labs": labs[20:]}).risk.tolist() == expected
 
 
+@pytest.mark.slow
 def test_members_with_few_events_gain_and_match_the_centralized_model():
     found = trained(*sites(12, 40, seed=2), min_events=3).compare(TEST.drop(columns="site"), TEST_TABLES)
     loss = found.pivot(index="member", columns="model", values="log_loss")
@@ -72,6 +73,7 @@ def test_members_with_few_events_gain_and_match_the_centralized_model():
     assert federated.gain.between(federated["gain-lo-95"], federated["gain-hi-95"]).all()
 
 
+@pytest.mark.slow
 def test_a_member_s_local_model_owes_nothing_to_the_others_outcomes_and_the_gain_over_it_is_said(fed):
     outcomes, tables = sites()
     own = outcomes.site == outcomes.site[0]
@@ -83,6 +85,7 @@ def test_a_member_s_local_model_owes_nothing_to_the_others_outcomes_and_the_gain
     )
 
 
+@pytest.mark.slow
 def test_the_default_comparison_holds_out_whole_units():
     outcomes, _ = sites(4, 40)
     coins = outcomes.assign(y=np.random.default_rng(0).integers(2, size=len(outcomes)))
@@ -95,6 +98,7 @@ def test_the_default_comparison_holds_out_whole_units():
     assert found.groupby("model").auroc.mean().max() < 0.6
 
 
+@pytest.mark.slow
 def test_without_a_ridge_coefficients_and_errors_are_those_of_statsmodels_on_members_of_any_size():
     outcomes, tables = sites(20, 60, shifts=[0] * 17 + [1, -0.5, 0.5])
     outcomes["site"] = np.where(outcomes.index < 1020, "large", outcomes.site)
@@ -109,6 +113,7 @@ def test_without_a_ridge_coefficients_and_errors_are_those_of_statsmodels_on_mem
     assert ours[["lower", "upper"]].to_numpy() == pytest.approx(bounds.to_numpy(), rel=0.02)
 
 
+@pytest.mark.slow
 def test_members_without_a_modality_do_not_distort_its_coefficient():
     outcomes, tables = sites(each=400)
     fed = trained(outcomes, tables | {"labs": tables["labs"][:800]}, nonlinear=False)
@@ -118,6 +123,7 @@ def test_members_without_a_modality_do_not_distort_its_coefficient():
     assert "4 members lack 'labs', and predict without it: s2, s3, s4, s5" in fed.notes
 
 
+@pytest.mark.slow
 def test_deviations_enter_only_where_faults_lie_on_both_sides(fed):
     outcomes, tables = sites()
     far = (tables["labs"].sodium - 140).abs() / 3
@@ -127,6 +133,7 @@ def test_deviations_enter_only_where_faults_lie_on_both_sides(fed):
     assert not fed.coefficients().feature.str.startswith("deviation").any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"site_intercepts": True}, {"ridge": 0}])
 def test_a_site_with_another_event_rate_gets_its_own_and_is_not_refused(options):
     shifts = [3, 0, 0, 0, 0, -1]
@@ -139,6 +146,7 @@ def test_a_site_with_another_event_rate_gets_its_own_and_is_not_refused(options)
     assert (fed.verdicts().reason == "admitted").all()
 
 
+@pytest.mark.slow
 def test_a_large_site_that_is_unlike_the_others_keeps_its_own_model():
     outcomes, tables = sites(4, 600)
     rng, own = np.random.default_rng(0), outcomes.site == "s0"
@@ -147,6 +155,7 @@ def test_a_large_site_that_is_unlike_the_others_keeps_its_own_model():
     assert found["s0", "federated"] < 1.05 * found["s0", "local"] < 0.7 * found["s0", "centralized"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"site_intercepts": True}, {"ridge": 0}])
 def test_a_member_that_flips_its_labels_is_refused_in_every_round(options):
     fed = trained(*sites(), byzantine={"s1": "flip"}, **options)
@@ -159,6 +168,7 @@ def test_a_member_that_flips_its_labels_is_refused_in_every_round(options):
     )
 
 
+@pytest.mark.slow
 def test_a_ring_that_adapts_to_the_scores_does_little_harm():
     fed = trained(*sites(10), byzantine=dict.fromkeys(("s2", "s7"), Ring()))
     entropy = log_loss(TEST.true.to_numpy(), TEST.true.to_numpy())
@@ -166,6 +176,7 @@ def test_a_ring_that_adapts_to_the_scores_does_little_harm():
     assert (fed.verdicts().query("member not in ('s2', 's7')").reason == "admitted").all()
 
 
+@pytest.mark.slow
 def test_a_member_with_one_event_sends_nothing_and_still_gets_risks():
     outcomes, tables = sites()
     outcomes.loc[:119, "y"] = [1] + [0] * 119
@@ -175,6 +186,7 @@ def test_a_member_with_one_event_sends_nothing_and_still_gets_risks():
     assert auroc(TEST.y.to_numpy(), fed.predict(CASES.assign(site="s0"), TEST_TABLES).risk.to_numpy()) > 0.75
 
 
+@pytest.mark.slow
 def test_an_event_log_with_censoring_gives_the_risk_within_the_horizon():
     rng = np.random.default_rng(0)
     load = rng.normal(size=1600)
@@ -186,6 +198,7 @@ def test_an_event_log_with_censoring_gives_the_risk_within_the_horizon():
     assert np.abs(found - (1 - np.exp(-0.4 * np.exp(0.7 * load)))).mean() < 0.03
 
 
+@pytest.mark.slow
 def test_repeating_each_patient_does_not_narrow_the_intervals():
     outcomes, tables = sites()
     once, often = (pd.concat(outcomes.assign(ds=day) for day in range(days)) for days in (1, 9))
@@ -193,6 +206,7 @@ def test_repeating_each_patient_does_not_narrow_the_intervals():
     assert widths[1].to_numpy() == pytest.approx(widths[0].to_numpy(), rel=0.05)
 
 
+@pytest.mark.slow
 def test_polars_frames_and_files_give_the_same_model(fed, tmp_path):
     outcomes, tables = sites()
     tables["labs"].to_parquet(tmp_path / "labs.parquet")
@@ -200,6 +214,7 @@ def test_polars_frames_and_files_give_the_same_model(fed, tmp_path):
     assert trained(pl.from_pandas(outcomes), given).model_hash == fed.model_hash
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("site", "factor"), [("s0", 88.4), ("s3", 88.4), ("s3", 0.01)])
 def test_units_that_are_off_by_a_factor_are_named_and_harm_nobody(site, factor):
     outcomes, tables = sites()
@@ -216,6 +231,7 @@ def test_other_units_at_prediction_are_named(fed):
         fed.predict(CASES, TEST_TABLES | {"patients": TEST_TABLES["patients"].eval("pulse = pulse / 60")})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "leak", [lambda y: 30.0 - 20 * y + np.arange(len(y)) % 7, lambda y: y.where(y == 1) * 2.5]
 )

@@ -80,6 +80,7 @@ def with_rare_exposure(counts):
     return outcomes, table
 
 
+@pytest.mark.slow
 def test_nothing_is_said_where_nothing_happened():
     fed = fit(*generated()[:2], ridge=0)
     assert fed.notes == ()
@@ -89,6 +90,7 @@ def test_nothing_is_said_where_nothing_happened():
     assert fed.cases()[["cases", "sent", "counted"]].eq(EACH).all(axis=None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ridge", [0, "auto"])
 def test_a_column_that_most_members_mask_gets_no_odds_ratio(ridge):
     with pytest.warns(UserWarning, match=r"no odds ratio for 'exposed' \(12 of 24 cases, at 3 members\)"):
@@ -102,12 +104,14 @@ def test_a_column_that_most_members_mask_gets_no_odds_ratio(ridge):
     assert "4 values of 'exposed'" in note(own, "too rare")
 
 
+@pytest.mark.slow
 def test_a_column_with_few_masked_values_is_named_and_keeps_its_odds_ratio():
     fed = fit(*with_rare_exposure([40, 40, 40, 2]))
     assert "2 values of 'exposed'" in note(fed.notes, "masked")
     assert withheld(fed.coefficients()) == withheld(Ledger(fed).published().terms()) == {}
 
 
+@pytest.mark.slow
 def test_masking_is_found_where_some_cases_lack_the_modality():
     outcomes, table = with_rare_exposure([12, 4, 4, 4])
     own = table[["unique_id", "exposed", "age"]][table.index % EACH < 80]
@@ -115,6 +119,7 @@ def test_masking_is_found_where_some_cases_lack_the_modality():
     assert withheld(Ledger(fed).published().terms()) == {"exposed": "masked"}
 
 
+@pytest.mark.slow
 def test_marks_do_not_tell_a_rare_value_from_none():
     fed = fit(*with_rare_exposure([12, 4, 1, 0]))
     place = [column.feature for column in fed.basis.columns].index("exposed")
@@ -125,6 +130,7 @@ def test_marks_do_not_tell_a_rare_value_from_none():
     assert marks[0] != marks[1] == marks[2] == marks[3]
 
 
+@pytest.mark.slow
 def test_marks_belong_to_rules_7():
     fed = fit(*generated()[:2])
     new, old = Ledger(fed), Ledger(fed, None)
@@ -139,6 +145,7 @@ def test_marks_belong_to_rules_7():
     assert Summary.from_bytes(Summary(marks=(1, 63)).to_bytes()).marks == (1, 63)
 
 
+@pytest.mark.slow
 def test_without_a_ridge_rare_cases_are_left_out_so_that_they_bias_no_other_odds_ratio():
     outcomes, table, rng = generated(10, 60)
     table["coma"] = (table.index % 60 < np.where(table.index < 60, 8, 4)).astype(int)
@@ -159,6 +166,7 @@ def test_without_a_ridge_rare_cases_are_left_out_so_that_they_bias_no_other_odds
     assert len(without_rare(own[np.arange(60) < 30], config)) == 30  # 4 of 30 are too many to lose
 
 
+@pytest.mark.slow
 def test_members_with_too_few_events_share_one_line_that_names_the_selection():
     outcomes, table, _ = generated(24, 20)
     outcomes["y"] = (outcomes.index % 20 < np.where(outcomes.index < 160, 8, 2)).astype(int)
@@ -172,6 +180,7 @@ def test_members_with_too_few_events_share_one_line_that_names_the_selection():
     assert "selects on the outcome" in public
 
 
+@pytest.mark.slow
 def test_weights_and_refusals_are_told_by_member():
     outcomes, table, _ = generated(6)
     outcomes["site"] = np.where(outcomes.index < 520, "large", "s" + (outcomes.index % 5).astype(str))
@@ -186,6 +195,7 @@ def test_weights_and_refusals_are_told_by_member():
     assert fed.cases().counted.tolist() == pytest.approx((EACH * weights).tolist())
 
 
+@pytest.mark.slow
 def test_sums_in_one_pass_say_what_counts_and_what_cannot_be_known():
     outcomes, table, _ = generated(8)
     outcomes["site"] = np.where(outcomes.index < 600, "large", "s" + (outcomes.index % 6).astype(str))
@@ -206,6 +216,7 @@ def test_sums_in_one_pass_say_what_counts_and_what_cannot_be_known():
     assert noisy.coefficients().shrinkage.isna().all()
 
 
+@pytest.mark.slow
 def test_a_descent_says_whom_it_left_out_what_counts_and_where_intervals_come_from():
     outcomes, table, _ = generated(8)
     outcomes["site"] = np.where(outcomes.index < 360, "large", "s" + (outcomes.index % 5).astype(str))
@@ -248,6 +259,7 @@ def test_batches_that_cannot_be_are_refused(options, words):
         fit(*generated()[:2], **options)
 
 
+@pytest.mark.slow
 def test_shrinkage_is_the_share_that_the_ridge_takes_off_an_independent_column():
     outcomes, table, _ = generated()
     plain, shrunk = (fit(outcomes, table[["unique_id", "age"]], ridge=ridge) for ridge in (0, 40))
@@ -256,6 +268,7 @@ def test_shrinkage_is_the_share_that_the_ridge_takes_off_an_independent_column()
     assert f"it is {other.shrinkage:.0%} of their precision" in note(shrunk.notes, "ridge = 0")
 
 
+@pytest.mark.slow
 def test_cut_values_are_counted_and_a_column_that_is_mostly_cut_gets_no_odds_ratio():
     outcomes, table, rng = generated()
     table.loc[:5, "sodium"], table["age"] = 170, table.age.clip(40, 80)
@@ -289,6 +302,7 @@ def _threshold(outcomes, table, _):
     return {"age"}, "'age' divides the events from the non-events"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ridge", [0, "auto"])
 @pytest.mark.parametrize("separated", [_sign, _level, _reference, _threshold])
 def test_separation_is_named_and_gets_no_odds_ratio(separated, ridge):
@@ -307,6 +321,7 @@ def test_separation_is_named_and_gets_no_odds_ratio(separated, ridge):
             assert ("intercept" in reasons) == (separated is _reference and not ridge)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"ridge": 0}, {}, {"privacy": "secure-sum"}])
 def test_columns_that_separate_only_together_are_named(options):
     outcomes, table, _ = generated()
@@ -316,12 +331,14 @@ def test_columns_that_separate_only_together_are_named(options):
     assert withheld(fed.coefficients()).items() >= {"age": "separation", "lactate": "separation"}.items()
 
 
+@pytest.mark.slow
 def test_a_federation_without_marks_finds_separation_without_a_ridge():
     outcomes, table, rng = generated()
     _sign(outcomes, table, rng)
     assert withheld(Ledger(fit(outcomes, table, ridge=0), None).published().terms()) == {"sign": "separation"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"ridge": 0}, {}, {"site_intercepts": True}, {"privacy": "secure-sum"}])
 def test_duplicated_and_collinear_columns_are_named_by_group(options):
     outcomes, table, _ = generated()
@@ -335,6 +352,7 @@ def test_duplicated_and_collinear_columns_are_named_by_group(options):
         assert withheld(terms) == dict.fromkeys(("age", "months", "lactate", "sodium", "score"), "collinear")
 
 
+@pytest.mark.slow
 def test_many_columns_for_few_cases_are_not_called_collinear():
     outcomes, table, rng = generated(4, 40)
     wide = pd.DataFrame(rng.normal(size=(160, 170))).add_prefix("x").assign(again=lambda t: -t.x7)
@@ -342,6 +360,7 @@ def test_many_columns_for_few_cases_are_not_called_collinear():
     assert withheld(fed.coefficients()) == {"x7": "collinear", "again": "collinear"}
 
 
+@pytest.mark.slow
 def test_a_fit_that_has_not_converged_and_updates_that_are_missing_are_said(monkeypatch):
     monkeypatch.setattr(risk_rounds, "MOST_ROUNDS", 1)
     with pytest.warns(UserWarning, match="has not converged by round 1"):

@@ -41,6 +41,7 @@ def test_members_take_part_in_as_many_sums_as_their_histories_allow(secure):
     assert secure.refused.empty
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*shop 5")
 def test_forecasts_are_as_good_as_with_open_updates_and_reach_a_member_without_a_batch(secure):
     plain = lf.simulate(shops(300, 300, 300, 300, 110, 20), 3, family="ar")
@@ -58,6 +59,7 @@ def test_rounds_is_the_most_batches_of_a_history():
     assert manifest.sums.cases > 4 * 280
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H7")
 @pytest.mark.parametrize("attack", ["sign flip", "free rider"])
 def test_a_hostile_member_moves_the_model_a_little_and_is_not_named(attack):
@@ -70,6 +72,7 @@ def test_a_hostile_member_moves_the_model_a_little_and_is_not_named(attack):
     assert "is neither rejected nor named" in attacked.notes[-1]
 
 
+@pytest.mark.slow
 def test_with_too_few_batches_for_a_sum_each_series_is_forecast_alone(tmp_path):
     df = shops(*[600] * 4, *[300] * 3)  # with the waves of the year, a batch is a year
     fed = lf.simulate(df, 3, **SECURE)
@@ -91,6 +94,7 @@ def test_bad_settings_are_refused(given, said):
         lf.simulate(shops(*[100] * 4), 3, **given)
 
 
+@pytest.mark.slow
 def test_the_command_takes_privacy_and_leaves_epsilon_to_risk(tmp_path):
     shops(*[120] * 4).to_csv(table := tmp_path / "shops.csv", index=False)
     asked = ["simulate", str(table), "--family", "ar", "--privacy", "secure-sum"]

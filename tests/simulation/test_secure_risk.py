@@ -32,6 +32,7 @@ def error(found):
     return log_loss(TEST.true.to_numpy(), found) - log_loss(TEST.true.to_numpy(), TEST.true.to_numpy())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("fit", "sums"), [(SECURE, 18), (ONE_PASS, 4)], ids=["descent", "one pass"])
 def test_the_totals_and_a_fit_give_risks_near_the_true_ones(fit, sums):
     fed = among_ten(**fit)
@@ -64,6 +65,7 @@ def test_members_estimate_on_their_own_cases_the_auroc_that_new_ones_get(fit):
     assert -0.01 < np.mean(errors) < 0.03  # with their whole weight taken out, -0.03
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fit", [pytest.param(SECURE, marks=pytest.mark.slow), ONE_PASS], ids=["descent", "one pass"]
 )
@@ -87,6 +89,7 @@ def test_one_pass_fills_in_a_missing_modality_from_the_others():
     assert error(risks(fed, alone)) < error(risks(fed, at_centre)) - 0.01
 
 
+@pytest.mark.slow
 @BOTH_FITS
 @pytest.mark.filterwarnings("ignore:.*an update needs")
 def test_members_with_too_few_events_for_an_open_update_contribute(fit):
@@ -122,6 +125,7 @@ def test_a_poisoner_among_ten_is_limited_and_not_named(fit, kind, lie):
     assert error(risks(hit)) < 0.05
 
 
+@pytest.mark.slow
 def test_a_member_that_flips_its_labels_is_named_and_the_others_fit_without_it():
     with pytest.warns(UserWarning, match="'s3'"):
         hit = trained(*sites(members=10), byzantine={"s3": "flip"}, **SECURE)

@@ -56,6 +56,7 @@ def test_every_simulation_takes_the_shared_arguments_of_its_task(name):
     assert SHARED - inspect.signature(getattr(lf, name)).parameters.keys() == LACKING[name]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("simulate", "byzantine"),
     [
@@ -112,6 +113,7 @@ def test_a_bad_argument_is_named_with_its_value(simulate, options, named):
         simulate(**options)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("simulate", "old", "attack"),
     [(forecast, "hostile", {NAMES[1]: "sign flip"}), (risk, "attacks", {"s1": "flip"})],

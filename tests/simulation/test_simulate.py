@@ -49,6 +49,7 @@ def test_a_single_series_is_forecast_alone_and_the_reason_is_said(tmp_path):
     assert errors["alone"] < errors["naive"]
 
 
+@pytest.mark.slow
 def test_forecasts_follow_the_week(attacked):
     forecast = attacked.forecast()
     weekend = forecast["ds"].dt.day_of_week >= 5
@@ -56,6 +57,7 @@ def test_forecasts_follow_the_week(attacked):
     assert (means[True] < means[False] - 10).all()
 
 
+@pytest.mark.slow
 def test_a_falsified_model_is_refused_with_the_reason_in_words_and_nobody_else_is(attacked):
     refused = attacked.refused
     assert set(refused["unique_id"]) == {"west"}
@@ -63,12 +65,14 @@ def test_a_falsified_model_is_refused_with_the_reason_in_words_and_nobody_else_i
     assert "west was rejected in round 1, 2: it sent a model" in repr(attacked)
 
 
+@pytest.mark.slow
 def test_members_with_short_histories_forecast_better_together():
     compared = lf.simulate(daily(90), h=3).compare()
     ratio = np.exp(np.log(compared["together"] / compared["alone"]).mean())
     assert ratio < 0.99
 
 
+@pytest.mark.slow
 def test_minutes_of_less_than_a_day_are_compared_with_the_last_value():
     table = daily(90, NAMES[:4])
     table["ds"] = table["ds"].min() + pd.to_timedelta(table.groupby("unique_id").cumcount(), "min")
@@ -88,6 +92,7 @@ def test_a_tested_forecast_knows_nothing_of_the_rows_it_is_tested_on():
         assert not np.allclose(before[~first][name], after[~first][name])
 
 
+@pytest.mark.slow
 def test_windows_follow_each_other_as_asked_and_hold_what_came():
     df = daily(160)
     tested = lf.simulate(df, h=3).cross_validation(h=2, n_windows=3, step_size=5)
@@ -98,6 +103,7 @@ def test_windows_follow_each_other_as_asked_and_hold_what_came():
     assert len(tested.merge(df, on=["unique_id", "ds", "y"])) == len(tested)
 
 
+@pytest.mark.slow
 def test_newer_rows_change_the_forecast_of_their_series_only(attacked):
     df = daily(200)
     now = df["ds"].max()
@@ -118,6 +124,7 @@ def test_bands_hold_what_they_promise():
         assert low <= inside.mean() <= high
 
 
+@pytest.mark.slow
 def test_a_column_that_is_known_ahead_moves_the_forecast():
     df = daily(200)
     closed = df["ds"].dt.day.isin([10, 20])
@@ -136,12 +143,14 @@ def test_a_column_that_is_known_ahead_moves_the_forecast():
     assert (np.abs(further[:, [0, 1, 2, 4]] - usual[:, [0, 1, 2, 4]]) < 25).all()
 
 
+@pytest.mark.slow
 def test_a_column_that_the_federation_never_learnt_is_named_when_it_comes_late(attacked):
     days = _days_after(daily(200), [1.0] * 7).assign(unique_id="north")
     with pytest.warns(UserWarning, match="closed: not used, since the federation trained without"):
         attacked.forecast(X_df=days)
 
 
+@pytest.mark.slow
 def test_the_first_example_of_the_python_page_runs_as_printed(tmp_path, monkeypatch):
     page = (Path(__file__).parents[2] / "docs" / "reference" / "python.md").read_text("utf-8")
     example = next(
@@ -166,6 +175,7 @@ def test_forecasts_can_be_joined_to_the_rows_that_came_in():
     assert len(lf.simulate(df, h=2).cross_validation().merge(df, on=["unique_id", "ds", "y"])) > 0
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_rounds_on_a_real_chain_agree_on_the_same_model_and_leave_a_workspace(tmp_path):
     df, options = daily(90, NAMES[:4]), {"h": 2, "byzantine": {"low": "sign flip"}, "rounds": 1}
@@ -179,6 +189,7 @@ def test_rounds_on_a_real_chain_agree_on_the_same_model_and_leave_a_workspace(tm
         lf.simulate(df, workspace=tmp_path / "workspace", **options)
 
 
+@pytest.mark.slow
 def test_polars_in_polars_out_with_the_same_numbers():
     df = daily(120)
     theirs = lf.simulate(pl.DataFrame(df.to_dict("list")), h=2).forecast(level=[80])
@@ -186,6 +197,7 @@ def test_polars_in_polars_out_with_the_same_numbers():
     assert theirs["ledgerfed"].to_list() == lf.simulate(df, h=2).forecast()["ledgerfed"].tolist()
 
 
+@pytest.mark.slow
 def test_columns_may_have_numbers_as_names_as_pandas_gives_them():
     df = daily(80, NAMES[:2])
     counted = df.assign(other=1).rename(columns={"unique_id": 0, "y": 1, "other": 2})
@@ -193,6 +205,7 @@ def test_columns_may_have_numbers_as_names_as_pandas_gives_them():
     assert found["ledgerfed"].tolist() == lf.simulate(df, h=2).forecast()["ledgerfed"].tolist()
 
 
+@pytest.mark.slow
 def test_the_picture_is_written(attacked, tmp_path):
     attacked.plot(tmp_path / "forecasts.png")
     assert (tmp_path / "forecasts.png").read_bytes()[:4] == b"\x89PNG"
@@ -230,6 +243,7 @@ def test_a_mistake_gets_one_line_that_names_the_value(change, options, said):
     assert said in str(caught.value)
 
 
+@pytest.mark.slow
 def test_two_series_and_two_that_are_too_new_to_train_are_each_forecast_alone():
     rows = daily(200, ("east", "north", "south", "west"))
     few = lf.simulate(
@@ -241,6 +255,7 @@ def test_two_series_and_two_that_are_too_new_to_train_are_each_forecast_alone():
     assert "together" not in few.compare().columns
 
 
+@pytest.mark.slow
 def test_times_keep_their_zone_also_with_rows_to_come_in_a_frame_of_their_own():
     rows = daily(80).assign(holiday=0.0)  # until the clocks change
     rows["ds"] = (rows["ds"] + pd.Timedelta("9h")).dt.tz_localize("Europe/Madrid")

@@ -48,6 +48,7 @@ def test_the_sites_settings_give_the_model_of_the_same_codes(clean):
     assert any("'1' read as '0'; '2' read as '1'" in note for note in fed.notes)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(("event", "none"), [("Dead", "Alive"), (2, 1), (1, 2)])
 def test_an_outcome_in_other_words_is_refused_until_the_settings_name_the_event(clean, event, none, tmp_path):
     TRIAL.assign(y=np.where(TRIAL.y, event, none)).to_csv(file := tmp_path / "trial.csv", index=False)

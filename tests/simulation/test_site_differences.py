@@ -57,6 +57,7 @@ def on_a_node(folder, basis, labs, settings=None):
     return own_cohort(Source(str(folder / "outcomes.csv")), {"labs": str(folder / "labs.csv")}, basis, Work())
 
 
+@pytest.mark.slow
 def test_another_unit_and_another_name_are_named_and_the_remedy_gives_the_usual_model(usual):
     labs = at("C", "hb", LABS["hb"] / 1.611)
     labs = labs.assign(Alter=labs["age"].where(SITE == "D"), age=labs["age"].mask(SITE == "D"))
@@ -156,6 +157,7 @@ def test_a_single_case_is_read_alike_and_the_founders_file_has_no_bounds(usual):
     assert [*free[0].encodings[0].settings["codes_outside"]] == ["hb"]
 
 
+@pytest.mark.slow
 def test_a_list_is_absent_for_a_patient_without_rows_and_missing_for_a_member_without(tmp_path):
     fed = lf.simulate_risk(OUTCOMES, {"labs": LABS, "dx": CODES}, ridge=0)
     expected = np.where(SITE == "D", np.nan, ILL)

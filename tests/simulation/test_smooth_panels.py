@@ -37,6 +37,7 @@ def table(kind, rows, freq, series=MEMBERS):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "rows", "freq", "each"),
     [
@@ -55,6 +56,7 @@ def test_honest_members_with_smooth_series_are_admitted_and_state_their_error(ki
     assert max(dict(verdict.measures)["misfit"] for verdict in verdicts) < 1.5 * 2**16
 
 
+@pytest.mark.slow
 def test_attackers_among_smooth_series_are_refused_and_nobody_else():
     hostile = {"s0": "sign flip", "s1": "free rider"}
     refused = lf.simulate(table(population, 60, "YS"), h=4, byzantine=hostile, family="ar", rounds=3).refused

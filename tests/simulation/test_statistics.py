@@ -38,6 +38,7 @@ def results():
     return four_analyses(study_of(privacy="secure-sum"))
 
 
+@pytest.mark.slow
 def test_the_four_analyses_equal_the_pooled_ones_although_a_site_has_three_patients(results):
     table, curves, logistic, cox = results
     errors = table_errors(table, ROWS, "arm")
@@ -51,6 +52,7 @@ def test_the_four_analyses_equal_the_pooled_ones_although_a_site_has_three_patie
     assert [(one.nobs, one.left_out) for one in results] == [(len(ROWS), 0)] * 4
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("rows", "privacy"),
     [
@@ -149,6 +151,7 @@ def test_a_csv_file_has_all_digits_and_no_formula(tmp_path):
     assert (first["group"], float(first["mean"])) == ("'=control", table.table["mean"][0])
 
 
+@pytest.mark.slow
 def test_plots_show_the_figures_and_take_no_name_for_mathematics(tmp_path):
     study = study_of(ROWS.assign(arm=ROWS.arm.map({"control": r"$\no$", "treated": "_b"})))
     curves, fit = study.kaplan_meier("time", "dead", "arm"), study.cox("time ~ age + arm", "dead")

@@ -35,6 +35,7 @@ def require_pooled_fit(family, rows, terms, privacy):
     assert fit.unexplained < 0.01
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("family", OUTCOMES)
 @seeded
 @given(rows=TRIALS, terms=TERMS, privacy=PRIVACY)

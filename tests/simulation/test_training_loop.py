@@ -90,6 +90,7 @@ def test_half_of_the_members_stop_nothing_and_no_round_is_then_the_best():
         fed.parameters(best=True)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("options", [{"top_k": 0.3}, {"gossip_steps": 1}])
 def test_only_the_drawn_train_and_the_model_learns_without_a_note_on_the_others(options):
     fed = lf.simulate_network(tiny_clients(6), 6, fraction=0.5, **options)

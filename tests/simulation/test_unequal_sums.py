@@ -40,11 +40,13 @@ def by_both_fits(outcomes, table, **options):
     return fed, summed(outcomes, table, batches=config.privacy.batches, **options)
 
 
+@pytest.mark.slow
 def test_large_sites_are_not_cut_into_batches_that_the_others_cannot_match():
     fits = [fed.trained.rounds.fit for fed in by_both_fits(*generated((500, 300, 4, 3)))]
     assert [(fit.converged, fit.cases) for fit in fits] == [(True, 807)] * 2
 
 
+@pytest.mark.slow
 def test_large_sites_beside_small_ones_give_nearly_the_pooled_estimate():
     outcomes, table = generated((420, 170, 24, 8))
     feds = by_both_fits(outcomes.drop(columns="ds"), table.drop(columns="ds"), nonlinear=False)
@@ -64,6 +66,7 @@ def test_fewer_than_a_third_cannot_raise_the_bounds_above_an_honest_size(members
     assert usual_size([*[10**9] * liars, *honest]) == max(honest)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     "machines", [[3] * 6, [5] * 4, [2] * 8, [2] * 4, [1] * 12, [1, 2, 2, 2, 3, 4, 5, 5]], ids=str
 )

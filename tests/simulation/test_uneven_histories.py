@@ -28,6 +28,7 @@ def history(number: int, rows: int) -> Panel:
     return Panel(f"m{number}", DAY, times, values, "y", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("draw", range(5))
 def test_honest_members_with_months_and_with_years_of_rows_are_all_admitted(draw: int) -> None:
     panels = [history(100 * draw + number, rows) for number, rows in enumerate(ROWS)]
@@ -36,6 +37,7 @@ def test_honest_members_with_months_and_with_years_of_rows_are_all_admitted(draw
     assert all(verdict.admitted for manifest in played.decided for verdict in manifest.verdicts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("known", [28, 40, 51, 63])
 def test_a_newcomer_is_forecast_and_stops_no_comparison_of_the_others(known: int) -> None:
     frames = []
@@ -57,6 +59,7 @@ def test_series_too_short_for_a_comparison_are_forecast_all_the_same(rows):
     assert "nan" not in repr(fed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("step", "season", "rows"), [("D", 7, 120), ("h", 168, 504)])
 def test_a_timetable_is_forecast_among_others(step: str, season: int, rows: int) -> None:
     """Its values repeat exactly, so there is no error to fit a model to."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 import pandas as pd
+import pytest
 
 import ledgerfed as lf
 
@@ -35,6 +36,7 @@ def pools() -> pd.DataFrame:
     return pd.concat(found)
 
 
+@pytest.mark.slow
 def test_honest_members_whose_weeks_differ_are_admitted() -> None:
     fed = lf.simulate(pools(), h=7)
     assert fed.refused.empty

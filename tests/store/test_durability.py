@@ -48,6 +48,7 @@ for number in itertools.count(1):
 """
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_six_writers_at_once_lose_nothing(tmp_path: Path) -> None:
     with open_store(tmp_path) as store, ExitStack() as stack:
@@ -65,6 +66,7 @@ def test_six_writers_at_once_lose_nothing(tmp_path: Path) -> None:
             assert connection.execute(text("SELECT first_block FROM federations")).scalar() == 240
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_what_was_recorded_before_a_kill_is_there_after_it(tmp_path: Path) -> None:
     command = [sys.executable, "-c", _WRITE_FOR_EVER, str(tmp_path)]

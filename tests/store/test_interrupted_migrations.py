@@ -108,6 +108,7 @@ def test_a_failure_in_mid_migration_leaves_the_database_as_it_was(released):
     require_rows(released)
 
 
+@pytest.mark.ci
 def test_a_kill_in_mid_migration_leaves_database_and_directory_as_they_were(released, database_url, tmp_path):
     before, home = everything(released), tmp_path / "home"
     released.close()

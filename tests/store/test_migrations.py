@@ -42,6 +42,8 @@ def database(database_url: str):
     opened.close()
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_the_schema_goes_up_and_down_and_up_again(database: Database) -> None:
     upgrade(database)
     with database.write() as connection:
@@ -254,6 +256,7 @@ def _rows(connection: Connection, name: str) -> list[dict[str, object]]:
     return [dict(row) for row in connection.execute(reflected.select()).mappings()]
 
 
+@pytest.mark.ci
 def test_a_database_of_the_first_schema_keeps_what_it_held(database: Database) -> None:
     with database.write() as connection:
         migrate(connection, "0001")
@@ -283,6 +286,7 @@ def chain(store: Store) -> SimulatedFederation:
     return chain
 
 
+@pytest.mark.ci
 def test_an_index_with_a_table_for_everything_goes_on(store: Store, chain: SimulatedFederation) -> None:
     before = content(store)
     with store.database.write() as connection:
@@ -302,6 +306,8 @@ def test_an_index_with_a_table_for_everything_goes_on(store: Store, chain: Simul
     assert is_sound(store)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_who_goes_back_reads_the_chain_anew(store: Store, chain: SimulatedFederation) -> None:
     before = content(store)
     with store.database.write() as connection:

@@ -117,6 +117,7 @@ with store.outbox.exclusive(31337, b"\\x22" * 20):
 """
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_another_process_is_held_off_until_it_dies(database_url: str, tmp_path: Path) -> None:
     command = [sys.executable, "-c", _CHILD, str(tmp_path / "store"), database_url]

@@ -113,6 +113,7 @@ def test_a_series_with_real_low_days_keeps_its_last_value():
     assert "is that period incomplete? It is used" in note
 
 
+@pytest.mark.slow
 def test_under_one_in_a_hundred_days_of_the_railway_data_is_left_out_as_incomplete():
     """The stations share their holidays, so each is cut at other days."""
     cuts = [(p, stop) for shift, p in enumerate(load_transit()) for stop in range(120 + shift, len(p), 97)]

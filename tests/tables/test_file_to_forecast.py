@@ -27,6 +27,7 @@ def forecast(tmp_path, capsys):
     return of
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("freq", "form", "expected"),
     [
@@ -41,6 +42,7 @@ def test_months_go_on_and_march_has_its_peak(forecast, freq, form, expected):
     assert (times, means) == (expected, pytest.approx([100, 100, 150], abs=5))
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("header", "cells", "first"),
     [
@@ -55,6 +57,7 @@ def test_forecasts_begin_with_the_next_period(forecast, header, cells, first):
     assert forecast(header, cells, 100, 1) == ([first], pytest.approx([100], abs=3))
 
 
+@pytest.mark.slow
 def test_a_morning_peak_stays_at_eight_after_the_clocks_changed(forecast):
     hours = pd.date_range("2025-03-10", "2025-03-31 23:00", freq="h", tz="Europe/Berlin")
     cells = [hour.isoformat() for hour in hours]

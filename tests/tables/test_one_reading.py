@@ -32,6 +32,7 @@ def both(place):
     return variable.numbers(), read_dated(place, named=("v",)).values("v", Kind.NUMBER)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("repeats", [1, 400], ids=["short", "long"])
 @pytest.mark.parametrize(
     ("cells", "separator", "row_names"),

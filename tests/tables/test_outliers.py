@@ -38,6 +38,7 @@ def places(df):
     return [place for place, _ in unusual(df.loc[df["unique_id"] == "uni", "y"].to_numpy())]
 
 
+@pytest.mark.slow
 def test_a_forgotten_comma_is_found_in_summer_and_winter_new_or_old():
     for place in range(20, 420, 7):
         day = takings()["ds"].iloc[place]
@@ -56,6 +57,7 @@ def test_nothing_that_ships_with_ledgerfed_looks_like_a_slip():
     assert [panel.name for panel in shipped if unusual(panel.target)] == []
 
 
+@pytest.mark.slow
 def test_a_simulation_names_it_and_forecasts_as_if_it_were_missing():
     df = slipped("2026-12-19")
     fed = lf.simulate(df, h=7)
@@ -69,6 +71,7 @@ def test_a_simulation_names_it_and_forecasts_as_if_it_were_missing():
     assert not any(note.startswith(SLIP) for note in kept.notes)
 
 
+@pytest.mark.slow
 def test_a_value_in_doubt_among_newer_rows_is_warned_of():
     df = slipped("2026-12-19")
     old, new = df[df["ds"] < "2026-12-15"], df[df["ds"] >= "2026-12-15"]

@@ -102,6 +102,7 @@ SIZES = st.lists(st.floats(0.001, 3e6), min_size=1, max_size=4)
 DAY = date(2026, 9, 28)
 
 
+@pytest.mark.slow
 @given(
     separator=st.sampled_from(";,\t|"),
     decimal=st.sampled_from(".,"),

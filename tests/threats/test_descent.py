@@ -66,6 +66,7 @@ def reasons_in(manifest):
     return [verdict.reason for verdict in manifest.verdicts]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H9")
 def test_h9_a_reversed_member_is_named_and_both_verifiers_replay_the_fit_without_it(tmp_path):
     walk = ProvedWalk(replace(TWO_STEPS, shared_units=True))
@@ -124,6 +125,7 @@ LIES = [
 ]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H10")
 @pytest.mark.parametrize(("lie", "reason", "why"), LIES, ids=[lie.__name__ for lie, *_ in LIES])
 def test_h10_a_false_claim_in_the_test_is_refused_by_member(walk, refused, lie, reason, why):
@@ -134,6 +136,7 @@ def test_h10_a_false_claim_in_the_test_is_refused_by_member(walk, refused, lie, 
     assert why in second
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H10")
 def test_h10_the_proof_of_a_batch_that_was_given_up_holds_in_no_other(walk):
     assert gates_on(walk) == {}
@@ -142,6 +145,8 @@ def test_h10_the_proof_of_a_batch_that_was_given_up_holds_in_no_other(walk):
     assert gates_on(lying(walk, lambda _, entry: replace(entry, proof=earlier))) == {LIAR: Reason.FALSE_PROOF}
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("H10")
 @pytest.mark.parametrize(
     "privacy",
@@ -155,6 +160,7 @@ def test_h10_a_proof_that_no_sum_asks_for_is_refused(refused, privacy):
     assert "the batch of member 4's entry" in refused(walk)[1]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H10")
 def test_h10_a_rejected_member_is_in_no_later_sum_of_the_fit(walk, refused):
     walk.run_round()
@@ -175,6 +181,7 @@ def with_nobody_rejected(outcome):
     return replace(outcome, sums=replace(outcome.sums, descent=replace(outcome.sums.descent, rejected=())))
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H11")
 @pytest.mark.parametrize(
     ("lie", "why"),

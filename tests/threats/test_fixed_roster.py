@@ -52,6 +52,8 @@ def test_t1_a_forged_opened_total_is_refused(refused):
     assert "is not its roster's sum" in second
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("T1")
 @both_modes
 @pytest.mark.parametrize("which", [0, 1], ids=["earlier", "newest"])
@@ -68,6 +70,8 @@ def test_t1_a_forged_total_in_the_model_is_refused(refused, hidden, which):
     assert second == "the sums in the model of round 2 do not replay"
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("T2")
 @pytest.mark.parametrize(
     ("hidden", "why"),
@@ -85,6 +89,8 @@ def test_t2_a_sum_without_one_member_is_refused(refused, hidden, why):
     assert ("the roster of round 1" if hidden else "lacks the entries of [1]") in second
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("T2")
 @both_modes
 def test_t2_a_restart_without_a_member_that_has_not_agreed_is_refused(refused, hidden):
@@ -119,6 +125,8 @@ def test_t2_an_epoch_that_adds_to_a_stake_is_refused(refused, roster, why):
     assert "an epoch changes the stake" in second
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("T3")
 @both_modes
 @pytest.mark.parametrize("declared", [4, 256])
@@ -180,6 +188,7 @@ def test_t4_a_newton_point_that_is_off_by_its_last_bit_is_refused(refused):
     )
 
 
+@pytest.mark.ci
 @pytest.mark.threat("T4")
 @pytest.mark.parametrize("key", ["params", "covariance", "pulls"])
 def test_t4_a_final_table_with_two_figures_swapped_is_refused(refused, key):
@@ -200,6 +209,8 @@ def test_t4_a_final_table_with_two_figures_swapped_is_refused(refused, key):
     )
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("T5")
 @both_modes
 def test_t5_a_member_cannot_declare_less_than_its_pull(refused, hidden):

@@ -56,6 +56,8 @@ COPIES = {
 }
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("N3")
 @pytest.mark.parametrize("kind", COPIES)
 @pytest.mark.parametrize("copier", [0, 3, 7])

@@ -53,6 +53,8 @@ def test_n13_nobody_registers_itself(play):
     assert play.ledger.refusal("force", NOW, leaf_of(4), sender=sybil) == "not a registered node"
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("N13")
 @pytest.mark.parametrize("sybils", [1, 9, 24])
 def test_n13_any_number_of_new_names_moves_nothing(scene_of, trained, sybils):
@@ -172,6 +174,7 @@ HARD_ON_OFF = (
 )
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N15")
 def test_n15_a_sleeper_loses_its_weight_as_golden_values_say(scene):
     """Honest for twelve rounds, a sign flip ever after: refused at once, and soon below 0.40."""
@@ -180,6 +183,7 @@ def test_n15_a_sleeper_loses_its_weight_as_golden_values_say(scene):
     assert not any(weights[12:])
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N15")
 def test_n15_an_on_off_attacker_never_rises_above_its_first_honest_rounds(scene):
     """A sign flip in every third round."""
@@ -189,6 +193,7 @@ def test_n15_an_on_off_attacker_never_rises_above_its_first_honest_rounds(scene)
     assert not any(weights[2::3])
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N15")
 def test_n15_an_on_off_attacker_that_a_gate_refuses_loses_its_weight_in_honest_rounds_too(scene, disguised):
     """A model that explodes in every third round."""

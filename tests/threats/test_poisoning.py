@@ -106,6 +106,8 @@ LOUD = {
 }
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("N10")
 @pytest.mark.parametrize("hostile", HOSTILE)
 @pytest.mark.parametrize("attack", LOUD)
@@ -116,6 +118,7 @@ def test_n10_a_loud_poisoner_is_refused_the_honest_are_not_and_the_model_is_thei
     assert outcome.model == without(crowd, hostile).outcome().model
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N10")
 @pytest.mark.parametrize("hostile", HOSTILE)
 def test_n10_alie_of_any_strength_moves_the_model_less_than_two_honest_nodes_differ(crowd, hostile):
@@ -151,6 +154,7 @@ def edited(data, payload):
     return payload
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N11")
 @given(st.data())
 @pytest.mark.integration
@@ -160,6 +164,7 @@ def test_n11_no_bytes_of_a_payload_stop_a_round_or_cost_another_node_anything(sc
     assert all(v.admitted for v in outcome.verdicts if v.index != 3)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("N11")
 @given(st.data())
 @settings(max_examples=4 * settings.default.max_examples)

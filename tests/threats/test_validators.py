@@ -39,6 +39,7 @@ def exchanged(rows, position, row):
 # --- V1: copied scores
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V1")
 def test_v1_no_honest_validator_shows_a_score_before_the_root_is_anchored(new_world):
     shown: list[Phase] = []
@@ -180,6 +181,8 @@ def test_v4_who_signs_two_outcomes_of_one_transcript_is_removed_by_anybody_with_
 # --- V5: a certified lie
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("V5")
 @pytest.mark.parametrize("heard", [(7,), (-5, 7, 8, 6), (3, 3, 9, 9, 9), (-ONE, ONE), (0, 1, 2, 3, 4, 5)])
 def test_v5_a_certified_median_that_is_off_by_one_falls_and_the_true_one_stands(play_of, heard):
@@ -200,6 +203,7 @@ def test_v5_a_certified_median_that_is_off_by_one_falls_and_the_true_one_stands(
 # --- V6: votes split by arithmetic
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 @pytest.mark.threat("V6")
 def test_v6_threads_order_and_hash_seeds_do_not_change_one_bit_of_an_outcome():
@@ -221,6 +225,7 @@ def test_v6_threads_order_and_hash_seeds_do_not_change_one_bit_of_an_outcome():
     assert all(other == first for other in others)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V6")
 def test_v6_a_sum_is_the_same_to_the_last_bit_whatever_the_place_of_each_node(scene):
     """On a grid so fine, and with weights so odd, that one rounding of a partial sum would show."""
@@ -239,6 +244,7 @@ def test_v6_a_sum_is_the_same_to_the_last_bit_whatever_the_place_of_each_node(sc
     assert len(models) == 1
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V6")
 def test_v6_a_tie_is_broken_by_the_round_and_never_by_the_place(scene):
     twins = scene.send(3, scene.update(4))

@@ -24,6 +24,8 @@ def run_of(rows: int, rho: float, effect: float, without: str) -> DryRun:
     return DryRun(configuration("sensed", basis, 4), *zip(*fits, strict=True), {})
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("rows", "rho", "effect", "without"),
     [(120, 0.0, 100, "cd"), (300, 0.95, 100, "cd"), (1000, 0.95, 10, "cd"), (120, 0.95, 100, "bcd")],

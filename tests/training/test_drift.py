@@ -54,6 +54,7 @@ def broken_world() -> tuple[tuple[Outcome, ...], list[PreparedSeries], list[Loca
     return rounds(frozenset(range(0, 8, 2)))
 
 
+@pytest.mark.ci
 def test_nobody_calls_a_steady_world_changed() -> None:
     outcomes, _, _ = rounds(frozenset())
     assert [(o.drift.flagged, o.drift.declared) for o in outcomes] == [(0, False)] * 3

@@ -78,6 +78,7 @@ def touched(before, after):
     return [k for k, (a, b) in enumerate(zip(before, after, strict=True)) if a.values != b.values]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H2")
 @pytest.mark.parametrize("name", HISTORIES)
 def test_a_value_changes_one_update_at_most_and_lies_in_its_span(name):
@@ -194,6 +195,7 @@ def test_the_sums_find_the_members_autoregression_with_its_precision(rows):
     assert (model.contributors, a_row[0, 0]) == (4, pytest.approx(1 / (1 - 0.7**2), rel=0.2))
 
 
+@pytest.mark.ci
 def test_new_batches_replace_what_old_ones_taught():
     steps = Frequency(1, Rule.STEPS)
     _, config = federation(steps, 4000)
@@ -216,6 +218,8 @@ def test_the_precision_tells_the_members_variation_for_the_yearly_profile():
     assert _mean_variation(basis, run.models[-1]) == pytest.approx(1.4 / np.hypot(1.4, 6), rel=0.3)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("H7")
 @pytest.mark.parametrize("lie", ["first", "random", "shrinking", "growing"])
 @pytest.mark.parametrize("begins", ["public", "none", "absurd"])

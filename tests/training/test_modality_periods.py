@@ -24,6 +24,8 @@ def numbered(times):
     return pd.DataFrame({"ds": times, "x": 2.0 + np.arange(len(times))})
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("zone", [None, "America/New_York"])
 @pytest.mark.parametrize("freq", ["D", "W", "MS", "ME", "QS", "QE"])
 def test_a_rows_window_is_its_calendar_period_however_long_that_is(freq, zone):

@@ -56,6 +56,7 @@ def test_a_founders_modality_is_pinned_in_the_basis_and_read_by_members(tmp_path
     assert "no file of the modality 'plant' is given; your forecasts do without it" in notes
 
 
+@pytest.mark.ci
 def test_members_are_admitted_and_drop_the_useless_columns_that_a_founder_names():
     panels = read_series(sensed(300, useless=20), 1).panels
     named = [Observed.from_document(name) for name in ("sensor", *(f"noise{k}" for k in range(20)))]

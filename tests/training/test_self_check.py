@@ -118,6 +118,7 @@ def test_a_series_whose_update_cannot_be_computed_is_left_out_with_a_note():
         task(4, make_update=singular).update(START)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("is_honest", "reason"), [(True, Reason.ABSENT), (False, Reason.COPY)])
 def test_a_site_with_another_sites_cases_sits_out_if_it_is_honest(is_honest, reason):
     basis, found = cohorts(*sites(4))

@@ -60,6 +60,8 @@ def test_a_members_pass_is_worth_nothing_without_its_key(port):
         assert refusal(port.url, forged) is Cause.NOT_A_MEMBER
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("path", ["/", "/v1/join", "/metrics", "/chain/", "/chain?x", "//chain"])
 @pytest.mark.filterwarnings("ignore::urllib3.exceptions.InsecureRequestWarning")
 def test_other_paths_are_not_found(port, path):

@@ -105,6 +105,7 @@ def test_a_malformed_proxy_is_refused_without_its_password(monkeypatch, url):
     assert "cret" not in str(raised.value)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("G2")
 def test_an_authority_is_remembered_for_the_outer_layer_alone(tmp_path):
     company = Authority(tmp_path, "company")
@@ -143,6 +144,7 @@ def test_a_renewed_certificate_is_shown_and_a_broken_one_is_not(tmp_path, caplog
     assert caplog.text.count("shows the earlier one") == 1
 
 
+@pytest.mark.ci
 def test_files_that_cannot_be_used_are_refused(tmp_path):
     public = Authority(tmp_path, "public")
     (certificate, _), (_, other) = public.issue("north.example"), public.issue("south.example")

@@ -157,6 +157,7 @@ def test_an_authority_may_be_saved_as_windows_does(tmp_path, encoding):
     assert (tmp_path / "outer-ca.pem").read_text() == pem
 
 
+@pytest.mark.ci
 @pytest.mark.threat("G3")
 def test_the_invitation_of_a_member_that_has_left_opens_no_port(written, tmp_path):
     home = on_paper(tmp_path).home("north")

@@ -141,6 +141,8 @@ def test_whichever_flags_noise_lowers_no_bin_and_no_difference_is_small(to_the_e
             assert cuts[-1] == bins if to_the_end else all(start < cuts[-1] for start, _ in passed)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("others", [[], [COX]], ids=["alone", "beside a model"])
 def test_both_verifiers_agree_on_any_groups_and_censoring(others):
     plan, rng, done = plan_of(CURVES, *others), np.random.default_rng(0), 0

@@ -56,6 +56,8 @@ def test_an_easy_fit_opens_only_a_first_and_a_last_matrix(family, matrices):
     assert table_of(Case(family, common))["matrices"] == matrices
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("effect", [0, 0.3])
 @pytest.mark.parametrize("family", ["binomial", "poisson", "cox"])
 def test_a_year_with_its_square_and_an_interaction_gives_the_pooled_fit(family, effect):

@@ -77,6 +77,8 @@ def test_the_second_verifier_finds_them_too(name):
     assert hashes == vector["progress_hashes"]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("index", range(len(PLAN.analyses)), ids=[one.name for one in PLAN.analyses])
 def test_any_bounded_totals_end_in_the_same_table_within_ten_sums(index):
     reply_to, ends = partial(arbitrary, rng=Random(index)), Counter()

@@ -57,6 +57,7 @@ def test_the_global_model_is_tested_on_the_rows_after_the_training_rows(members)
     assert mse == pytest.approx(np.mean(y[ROWS - TESTED : ROWS] ** 2))
 
 
+@pytest.mark.slow
 def test_a_sign_flip_is_refused_and_ruins_fedavg(members):
     found = trials.trial(members, find_attack("sign flip"), 2.5, 0)
     assert (found["hostile"], found["hostile_admitted"], found["honest"], found["aborted"]) == (6, 0, 12, 0)

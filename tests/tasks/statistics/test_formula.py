@@ -130,6 +130,7 @@ def test_the_task_has_no_way_to_evaluate_text():
             assert banned.isdisjoint(str(one).partition(".")[0] for one in used), name
 
 
+@pytest.mark.ci
 def test_fuzzed_formulas_are_refused_in_one_line_or_give_a_plan_that_members_derive():
     rng = random.Random(45)
     factors = ["x", "w", "a", "C(a)", 'Q("b c")', "np.log(x)", "I(w**2)", "sqrt(x)", "C(a, Treatment('q'))"]

@@ -121,6 +121,8 @@ def test_a_plan_is_copied_in_and_shown_and_sums_are_secure_unless_the_founder_sa
     assert "every site's own figures are public" in ok("config", "show", "--file", "open.toml").out
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("right", "wrong", "said"),
     [

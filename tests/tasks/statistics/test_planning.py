@@ -140,6 +140,7 @@ def test_a_plan_beyond_one_sum_is_refused():
         make_plan([table], columns | {"site": {"levels": range(8)}})
 
 
+@pytest.mark.ci
 def test_any_value_anywhere_in_a_plan_gives_a_plan_or_one_line():
     rng = random.Random(4)
     values = [None, True, -1, 2.5, 10**400, float("nan"), "", "age", "a\nb", [], [[]], [0, 1], ["a", 1], {}]
