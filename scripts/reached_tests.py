@@ -1,4 +1,4 @@
-"""Prints the test files that a change can reach, and lists those with slow tests on stderr.
+"""Prints the test files that a change can reach, the nearest first; on stderr, those with slow tests.
 
     python scripts/reached_tests.py [BASE]
 
@@ -15,15 +15,20 @@ A test also depends on each conftest.py above it. Of the topmost it depends only
 from __future__ import annotations
 
 import ast
+import gc
+import json
 import re
 import subprocess
 import sys
 import tomllib
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from hashlib import sha256
 from pathlib import Path, PurePosixPath
 
 ROOT = Path(__file__).parents[1]
+CACHE = ROOT / "build" / f"parsed-{sha256(Path(__file__).read_bytes()).hexdigest()[:8]}.json"
+SLOW_LIST, SHOWN = "build/reached-slow.txt", 20
 CONFTEST, PUBLIC_NAMES = "tests/conftest.py", "ledgerfed/__init__.py"
 REACH_ALL = (CONFTEST, "pyproject.toml", "requirements/demo.txt", "requirements/test.txt")
 READ_THE_TREE = (
@@ -44,9 +49,13 @@ _SLOW = re.compile(r"mark\.(slow|ci\b)|needs_flower|@sweep")
 
 
 class Tree:
-    """The Python files of a checkout, by their paths from its root."""
+    """The Python files of a checkout, by their paths from its root. `parsed` has the names in each text."""
 
-    def __init__(self, root: Path, files: Iterable[str]) -> None:
+    def __init__(
+        self, root: Path, files: Iterable[str], parsed: Mapping[str, list[str]] | None = None
+    ) -> None:
+        self._earlier = parsed or {}
+        self.parsed: dict[str, list[str]] = {}
         project = tomllib.loads((root / "pyproject.toml").read_text("utf-8"))
         self.texts = {file: (root / file).read_text("utf-8") for file in files if file.endswith(".py")}
         self._roots = ("", "api", *project["tool"]["pytest"]["ini_options"]["pythonpath"])
@@ -64,11 +73,11 @@ class Tree:
         for file, text in self.texts.items():
             if file in (CONFTEST, COMPAT_HOOK):
                 continue
-            parsed = ast.parse(text)
-            names = {*_names(parsed, file)}
+            key = sha256(f"{file} {text}".encode()).hexdigest()
+            self.parsed[key] = self._earlier.get(key) or [*{*_names(text, file)}]
+            names = {*self.parsed[key]}
             if file.startswith("tests/"):
-                asked = {node.arg for node in ast.walk(parsed) if isinstance(node, ast.arg)}
-                names.update(*(fixtures[name] for name in asked & fixtures.keys()))
+                names.update(*(fixtures[name] for name in names & fixtures.keys()))
             above = (f"{folder}/conftest.py" for folder in PurePosixPath(file).parents if _is_test(file))
             for other in known.intersection([*above, *self._files(names, file)]):
                 found[other].add(file)
@@ -86,50 +95,53 @@ class Tree:
     def _files(self, names: Iterable[str], importer: str) -> Iterator[str]:
         """Yield every path that a dotted name, or a part of it, may stand for."""
         beside = () if importer.startswith("ledgerfed/") else (importer.rpartition("/")[0],)
-        for name in {target for one in names for target in (one, *self._aliases.get(one, ()))}:
-            parts = name.split(".")
-            for stem in ("/".join(parts[:depth]) for depth in range(1, len(parts) + 1)):
-                for root in (*self._roots, *beside):
-                    yield from (f"{root}/{stem}{end}".lstrip("/") for end in (".py", "/__init__.py"))
+        targets = (target.split(".") for one in names for target in (one, *self._aliases.get(one, ())))
+        stems = {"/".join(parts[: depth + 1]) for parts in targets for depth in range(len(parts))}
+        for root in (f"{root}/".lstrip("/") for root in (*self._roots, *beside)):
+            yield from (f"{root}{stem}{end}" for stem in stems for end in (".py", "/__init__.py"))
 
 
 def reached(tree: Tree, changed: Collection[str]) -> list[str]:
-    """Return the test files that these changed files can reach."""
-    tests = [file for file in tree.texts if _is_test(file)]
+    """Return the test files that these changed files can reach, by their distance."""
     if not {*changed}.isdisjoint(REACH_ALL):
-        return sorted(tests)
+        return sorted(filter(_is_test, tree.texts))
     waiting = [file for file in changed if file.endswith(".py")]
     waiting += [one for file in changed if not file.endswith(".py") for one in tree.naming(file)]
     waiting += [COMPAT_HOOK] if any(file.startswith(COMPAT) for file in changed) else []
-    dependents, found = tree.dependents(changed), {*READ_THE_TREE} if changed else set()
-    while waiting:
-        if (file := waiting.pop()) not in found:
-            found.add(file)
-            waiting += dependents.get(file, ())
-    return sorted(found.intersection(tests))
+    dependents, found = tree.dependents(changed), {}
+    for file in waiting:  # it grows meanwhile
+        if file not in found:
+            found[file] = None
+            waiting += sorted(dependents.get(file, ()))
+    found |= dict.fromkeys(READ_THE_TREE if changed else ())
+    return [file for file in found if _is_test(file) and file in tree.texts]
 
 
 def _is_test(file: str) -> bool:
     return file.startswith("tests/") and PurePosixPath(file).name.startswith("test_")
 
 
-def _names(parsed: ast.AST, file: str) -> Iterator[str]:
-    """Yield the dotted names that code imports, has in its strings, or takes from `ledgerfed`."""
-    docstrings = set()
-    for node in ast.walk(parsed):
-        match node:
+def _names(text: str, file: str) -> Iterator[str]:
+    """Yield the dotted names that code imports, has in strings or takes from `ledgerfed`, and parameters."""
+    waiting: list[ast.AST] = [ast.parse(text)]
+    while waiting:
+        match node := waiting.pop():
+            case ast.Name() | ast.Expr(value=ast.Constant()):  # or a docstring
+                continue
+            case ast.Constant(value=str(value)) if "." in value:
+                yield from _DOTTED.findall(value.replace("lf.", "ledgerfed."))
+            case ast.Attribute(value=ast.Name(id="lf" | "ledgerfed")):
+                yield f"ledgerfed.{node.attr}"
+            case ast.arg() if file.startswith("tests/"):
+                yield node.arg
             case ast.Import():
                 yield from (one.name for one in node.names)
             case ast.ImportFrom():
                 package = file.split("/")[: -node.level] if node.level else []
                 module = ".".join([*package, *filter(None, [node.module])])
                 yield from (module, *(f"{module}.{one.name}" for one in node.names))
-            case ast.Attribute(value=ast.Name(id="lf" | "ledgerfed")):
-                yield f"ledgerfed.{node.attr}"
-            case ast.Expr(value=ast.Constant()):
-                docstrings.add(node.value)
-            case ast.Constant(value=str(text)) if node not in docstrings:
-                yield from _DOTTED.findall(text.replace("lf.", "ledgerfed."))
+            case _:
+                waiting += ast.iter_child_nodes(node)
 
 
 def _fixtures(conftest: ast.Module) -> Mapping[str, set[str]]:
@@ -159,14 +171,22 @@ def _git(*arguments: str) -> list[str]:
 
 
 def main(base: str = "HEAD") -> None:
+    gc.disable()  # syntax trees have no cycles, and looking for them takes a third of the time
     new = _git("ls-files", "-z", "--others", "--exclude-standard")
     changed = {*new, *_git("diff", "-z", "--name-only", "--no-renames", base, "--")}
-    tree = Tree(ROOT, (file for file in (*_git("ls-files", "-z"), *new) if (ROOT / file).exists()))
+    present = [file for file in (*_git("ls-files", "-z"), *new) if (ROOT / file).exists()]
+    tree = Tree(ROOT, present, json.loads(CACHE.read_text()) if CACHE.exists() else None)
     files = reached(tree, changed)
+    CACHE.parent.mkdir(exist_ok=True)
+    if tree.parsed:
+        CACHE.with_suffix(".draft").write_text(json.dumps(tree.parsed))
+        CACHE.with_suffix(".draft").replace(CACHE)
     slow = [file for file in files if _SLOW.search(tree.texts[file]) or file.startswith("tests/studies/")]
     said = [f"{len(changed)} files differ from {base}, and reach {len(files)} files of tests."]
     if slow:
-        said += ["These have slow tests, which `pytest -m 'slow and not torch' FILE` runs:", *slow]
+        (ROOT / SLOW_LIST).write_text("".join(f"{file}\n" for file in slow))
+        said.append(f"{len(slow)} have slow tests: pytest -m 'slow and not torch' @{SLOW_LIST}. The nearest:")
+        said += [f"  {file}" for file in slow[:SHOWN]]
     sys.stderr.write("\n".join(said) + "\n")
     sys.stdout.write("".join(f"{file}\n" for file in files))
 
