@@ -49,7 +49,7 @@ def tree(tmp_path_factory):
         ("ledgerfed/gone.py", "tests/test_process.py"),
         ("ledgerfed/store.py", "tests/index/test_index.py"),
         ("tests/index/conftest.py", "tests/index/test_index.py"),
-        ("docs/tutorial/new.md", "tests/test_pages.py"),
+        ("manual/tutorial/new.md", "tests/test_pages.py"),
         ("tests/test_pages.py", "tests/test_pages.py"),
     ],
 )

@@ -11,6 +11,17 @@ from released.lister.scenarios import SCENARIOS
 from released.lister.session import CommandFailedError, Session
 
 SNAPSHOTS = {release: facts.promised(release) for release in facts.releases()}
+IN_CI = (
+    "demo",
+    "keystores",
+    "member",
+    "devnet",
+    "moving",
+    "sums",
+    "descents",
+    "starting",
+    "simulated_statistics",
+)
 KINDS = {
     "commands": ("command", "option", "argument"),
     "settings": ("setting", "variable"),
@@ -42,22 +53,21 @@ def test_the_import_paths_of_a_release_still_import(release):
     require_kept(release, released, import_facts(facts.subjects(released, "import")))
 
 
+def _marks(scenario):
+    if scenario.name in IN_CI:
+        return [pytest.mark.ci]
+    return [pytest.mark.slow, pytest.mark.timeout(1200)] if scenario.is_slow else []
+
+
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "scenario",
-    [
-        pytest.param(s, id=s.name, marks=[pytest.mark.slow, pytest.mark.timeout(1200)] if s.is_slow else [])
-        for s in SCENARIOS
-    ],
-)
-def test_the_commands_of_a_release_print_their_keys_and_read_their_variables(scenario, tmp_path, request):
+@pytest.mark.parametrize("scenario", [pytest.param(s, id=s.name, marks=_marks(s)) for s in SCENARIOS])
+def test_the_commands_of_a_release_print_their_keys_and_read_their_variables(scenario, tmp_path):
     session, played_by = Session(scenario.name, tmp_path), {}
     for release, released in SNAPSHOTS.items():
         if found := _of_scenario(released, scenario.name):
             played_by[release] = found
-    shared = [request.getfixturevalue("demonstration")] if scenario.name == "demo" else []
     try:
-        scenario.play(session, *shared)
+        scenario.play(session)
     except CommandFailedError as error:
         pytest.fail(f"This worked in release {' and '.join(played_by)}: {error}\n{REMEDY}")
     for release, released in played_by.items():
@@ -74,7 +84,7 @@ def test_what_was_given_up_was_released_and_has_a_reason():
 
 
 def test_every_release_has_a_snapshot():
-    assert {"80fc69b", "f92c6ee", "55f9e6c"} <= set(SNAPSHOTS)
+    assert {"80fc69b", "f92c6ee", "55f9e6c", "2e47c226"} <= set(SNAPSHOTS)
 
 
 @pytest.mark.parametrize("release", SNAPSHOTS)

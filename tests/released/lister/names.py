@@ -28,6 +28,8 @@ PLUG_IN = (
     "ledgerfed.models.family:Iterated",
 )
 """What a model family in another package is written against."""
+TASKS = "ledgerfed.tasks.interface"
+"""What a task in another package is written against."""
 _OPERATORS = frozenset(
     f"__{name}__" for name in ("call", "contains", "enter", "exit", "getitem", "iter", "len")
 )
@@ -36,7 +38,8 @@ _OPERATORS = frozenset(
 def exported() -> list[str]:
     """Return what this program exports, each as MODULE:NAME."""
     names = {*ledgerfed.__all__, *dir(ledgerfed)}
-    return [*(f"ledgerfed:{name}" for name in sorted(names) if name[0] != "_"), *PLUG_IN]
+    of_tasks = (f"{TASKS}:{name}" for name in getattr(find(TASKS), "__all__", ()))
+    return [*(f"ledgerfed:{name}" for name in sorted(names) if name[0] != "_"), *PLUG_IN, *of_tasks]
 
 
 def find(path: str) -> Any:

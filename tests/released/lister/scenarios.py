@@ -19,7 +19,7 @@ from unittest.mock import patch
 
 import httpx
 from eth_utils import keccak
-from released.lister import task_scenarios
+from released.lister import study_scenarios, task_scenarios
 from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
 from support.ports import reserved_port
@@ -32,14 +32,10 @@ ANSWERS = ("organisation", "responsible", "purpose", "data", "people", "limits",
 PAGES = ("/", "/rounds", "/rounds/1", "/members/0", "/trail", "/forecasts", "/docs")
 
 
-def demo(session: Session, played: tuple[Path, Any] | None = None) -> None:
-    """The demonstration and its audit; `played` is the workspace and output of one that has run already."""
+def demo(session: Session) -> None:
+    """The demonstration and its audit."""
     workspace = session.folder / "demo"
-    if played is None:
-        session.run("demo", "--seed", 3, "--dir", workspace)
-    else:
-        shutil.copytree(played[0], workspace)
-        session.note("json", "demo", played[1])
+    session.run("demo", "--seed", 3, "--dir", workspace)
     session.run("version")
     session.run("audit export", "--dir", workspace, "-o", "bundle.zip")
     session.run("audit verify", "bundle.zip")
@@ -198,7 +194,7 @@ class Scenario:
 
 
 SCENARIOS = (
-    Scenario(demo, "command ledgerfed demo"),
+    Scenario(demo, "command ledgerfed demo", is_slow=True),
     Scenario(keystores, "command ledgerfed deploy"),
     Scenario(tables, "command ledgerfed init"),
     Scenario(member, "command ledgerfed up"),
@@ -217,6 +213,12 @@ SCENARIOS = (
     Scenario(task_scenarios.transformers, "option ledgerfed init --client", is_slow=True),
     Scenario(task_scenarios.pages, "command ledgerfed predict", is_slow=True),
     Scenario(task_scenarios.simulated_tasks, "option ledgerfed simulate --task", is_slow=True),
+    Scenario(study_scenarios.statistics, "command ledgerfed results"),
+    Scenario(study_scenarios.descents, "command ledgerfed withdraw", is_slow=True),
+    Scenario(study_scenarios.consortia, "command ledgerfed study list"),
+    Scenario(study_scenarios.starting, "command ledgerfed study start", is_slow=True),
+    Scenario(study_scenarios.governing, "command ledgerfed audit move", is_slow=True),
+    Scenario(study_scenarios.simulated_statistics, "python ledgerfed:simulate_statistics", is_slow=True),
 )
 
 

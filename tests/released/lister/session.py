@@ -20,10 +20,10 @@ from unittest.mock import patch
 
 import httpx
 from released.lister.facts import Facts, add
+from support.preloaded import PROGRAM, popen
 
 from ledgerfed.cli.app import run
 
-PROGRAM = (sys.executable, "-P", "-c", "from ledgerfed.cli import main; main()")
 WAIT_SECONDS = 200
 """So long a process may take to say what is awaited."""
 _TYPES = {bool: "boolean", int: "number", float: "number", str: "string", list: "array", dict: "object"}
@@ -115,7 +115,7 @@ class Process:
 
     def __init__(self, session: Session, command: str, words: list[str], environment: dict[str, str]) -> None:
         self._session, self._command, self._words = session, command, words
-        self._process = subprocess.Popen(
+        self._process = popen(
             [*PROGRAM, *words],
             cwd=session.folder,
             env=os.environ | environment,

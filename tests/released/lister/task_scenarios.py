@@ -11,17 +11,18 @@ from pathlib import Path
 from released.lister.session import CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of, sample_keys
 from released.plans import FOUNDER, NAMES, REGRESSION
-from released.stored_clinics import FIRST, TASKS, questions, unpack
+from released.stored_clinics import FIRST, LATER_TASKS, TASKS, questions, unpack
 
 import ledgerfed
 
 NORTH, SOUTH = ("--dir", "north"), ("--dir", "south")
+_STORED = TASKS | LATER_TASKS
 PAGES = ("/", "/rounds", "/rounds/1", "/members/0", "/trail", "/risks", "/model")
 
 
 def operating(session: Session) -> None:
     """What needs neither node nor chain: the state, the models, and the files of a Besu chain."""
-    _unpacked(session, "forecast")
+    unpacked(session, "forecast")
     for command in ("status", "models", "motions"):
         session.run(command, *SOUTH)
     lines = [
@@ -33,7 +34,7 @@ def operating(session: Session) -> None:
 
 def risks(session: Session) -> None:
     """A member of a risk federation with open updates."""
-    _asked(session, "risk")
+    asked(session, "risk")
     member = ledgerfed.open(session.folder / "south")
     with warnings.catch_warnings(action="ignore", category=UserWarning):  # one of their columns is not used
         session.note_table("open().predict()", member.predict(session.folder / "tables/south/cases.csv"))
@@ -43,7 +44,7 @@ def risks(session: Session) -> None:
 
 def networks(session: Session) -> None:
     """A member that trains a client of its own."""
-    _asked(session, "network")
+    asked(session, "network")
     session.run("models --export", "weights.safetensors", *SOUTH)
     session.run("audit verify", "bundle.zip", "--weights", "audited.safetensors")
     session.note_table("open().rounds()", ledgerfed.open(session.folder / "south").rounds())
@@ -51,7 +52,7 @@ def networks(session: Session) -> None:
 
 def voting(session: Session) -> None:
     """Members' votes, the owner's changes, and a check of their chain."""
-    _unpacked(session, "network")
+    unpacked(session, "network")
     session.run("chain move", "east", *SOUTH)
     session.run("upgrade", *NORTH)
     with session.start("up", *NORTH) as host:
@@ -74,20 +75,20 @@ def moving(session: Session) -> None:
 def sums(session: Session) -> None:
     """Members of federations with secure sums, with and without noise."""
     for name in ("forecast-sums", "risk-sums", "risk-noise"):
-        _asked(_within(session, name), name)
+        asked(within(session, name), name)
 
 
 def transformers(session: Session) -> None:
     """Members that have trained the built-in Transformer; its results need no PyTorch."""
     for name in ("forecast-transformer", "risk-transformer"):
-        _asked(_within(session, name), name, founds=False)
+        asked(within(session, name), name, founds=False)
 
 
 def pages(session: Session) -> None:
     """The dashboards and metrics of the tasks besides forecasts."""
     for name in ("risk", "network"):
-        inner = _within(session, name)
-        _unpacked(inner, name)
+        inner = within(session, name)
+        unpacked(inner, name)
         with inner.start("serve", *NORTH, "--port", 0) as server:
             inner.note_served(server.hear(None)["url"], None, PAGES)
 
@@ -109,11 +110,11 @@ def simulated_tasks(session: Session) -> None:
         session.note_table(f"simulate_network().{method}()", getattr(network, method)())
 
 
-def _unpacked(session: Session, name: str) -> None:
-    unpack(session.folder, TASKS[name])
+def unpacked(session: Session, name: str) -> None:
+    unpack(session.folder, _STORED[name])
 
 
-def _within(session: Session, name: str) -> Session:
+def within(session: Session, name: str) -> Session:
     """Return a session in a new folder, whose facts are those of `session`."""
     inner = Session(session.scenario, session.folder / name)
     inner.folder.mkdir()
@@ -121,10 +122,10 @@ def _within(session: Session, name: str) -> Session:
     return inner
 
 
-def _asked(session: Session, name: str, *, founds: bool = True) -> None:
+def asked(session: Session, name: str, *, founds: bool = True) -> None:
     """Ask a stored member for its results, verify its history, and begin another federation of its kind."""
-    _unpacked(session, name)
-    plan = TASKS[name].plan
+    unpacked(session, name)
+    plan = _STORED[name].plan
     for command, *arguments in questions(plan, "south", Path()).values():
         if command != "key":  # `member` has it
             session.run(command, *arguments)
