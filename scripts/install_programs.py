@@ -6,6 +6,7 @@ rattler is what conda's own developers install packages with; it comes as a whee
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 from pathlib import Path
 
@@ -34,3 +35,5 @@ async def main(wanted: Path, directory: Path) -> None:
 
 if __name__ == "__main__":
     asyncio.run(main(Path(sys.argv[1]), Path(sys.argv[2])))
+    # One of rattler's threads may still call into Python, which crashes if Python is shutting down by then.
+    os._exit(0)
