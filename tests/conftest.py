@@ -70,8 +70,14 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def _mark_slow(items: list[pytest.Item]) -> None:
-    """Mark the tests that are `ci`, and the further cases of those that are `slow_after_first`."""
+    """Mark the tests that are `ci`, and the further cases of those that are `slow_after_first`.
+
+    A case that is marked `slow` by itself stays out of CI, whatever its function says.
+    """
     begun = set()
+    for item in items:
+        if hasattr(item, "callspec") and any(mark.name == "slow" for mark in item.callspec.marks):
+            item.own_markers[:] = [mark for mark in item.own_markers if mark.name != "ci"]
     for item in (item for item in items if not item.get_closest_marker("slow")):
         function = item.nodeid.partition("[")[0]
         if item.get_closest_marker("slow_after_first") and function not in begun:

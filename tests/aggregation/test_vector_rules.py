@@ -87,6 +87,8 @@ def test_no_subset_of_honest_updates_is_far_from_the_result(rule):
         assert worst_ratio(values, found) <= WORST[rule]
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("rule", WORST)
 @pytest.mark.parametrize("kind", ["one far", "all far"])
 @pytest.mark.parametrize("louder", [0, 3, 25])

@@ -28,6 +28,7 @@ def fallen(serve):
     return served
 
 
+@pytest.mark.slow
 def test_a_dispute_names_fault_culprits_and_what_it_led_to(fallen) -> None:
     (dispute,) = fallen.get("/disputes").json()["items"]
     assert (dispute["number"], dispute["fault"], dispute["nodes"]) == (1, "TWO_CERTIFICATES", [1])

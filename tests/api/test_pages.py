@@ -201,6 +201,7 @@ def test_every_link_leads_somewhere_and_nothing_comes_from_elsewhere(show, serve
     assert {"/rounds/4", "/members/3", "/trail", "/docs"} <= seen
 
 
+@pytest.mark.slow
 def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_asked(show, served):
     text = str(show("/docs"))
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():

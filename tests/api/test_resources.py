@@ -363,6 +363,7 @@ def test_before_genesis_is_indexed_it_is_said_so(serve) -> None:
     assert "Genesis event is not indexed yet" in answer.json()["detail"]
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("ending", ["csv", "parquet"])
 def test_the_events_are_a_table_with_a_row_each_that_people_can_read(serve, ending: str) -> None:
     served = serve()

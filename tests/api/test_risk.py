@@ -147,6 +147,7 @@ def test_a_federation_that_forecasts_has_no_risk_model(served):
         assert (answer.status_code, "has no risk model" in answer.json()["detail"]) == (404, True)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("path", PAGES)
 def test_no_page_speaks_of_forecasts_and_each_says_that_this_is_no_medical_device(clinic, path):
     page = clinic.home.get(path)
@@ -240,6 +241,7 @@ def test_ids_and_times_have_the_usual_names_whatever_the_files_call_them(new_cli
     assert ids(clinic.home.post("/v1/risks", json=EXAMPLE)) == ["007"]
 
 
+@pytest.mark.slow
 def test_only_the_member_and_its_readers_get_risks(new_clinic):
     clinic = new_clinic()
     key = {"authorization": f"Bearer {admit(clinic.directory, 'ward')}"}

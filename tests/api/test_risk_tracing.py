@@ -59,6 +59,7 @@ def test_a_doubtful_value_is_named_in_its_row_alone(node, home, tmp_path):
     assert dict(rows[["unique_id", "doubts"]].to_numpy()) == expected
 
 
+@pytest.mark.slow
 def test_every_prediction_names_its_round_and_model(node, home, tmp_path):
     last = lf.open(node).manifests()[-1]
     expected = {(last.round, f"0x{last.model.hex()}")}

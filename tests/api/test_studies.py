@@ -207,7 +207,7 @@ def every_path(site, study):
     return [re.sub(r"{(\w+)}", lambda found: values.get(found[1], "1"), path) + query for path in paths]
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.threat("D5")
 @pytest.mark.parametrize(
     ("is_private", "other"),

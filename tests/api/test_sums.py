@@ -117,6 +117,7 @@ def test_no_page_speaks_of_scores_or_reports(clinics):
         assert not OF_OPEN_UPDATES.search(clinics.words(page)), page
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize(
     ("page", "words"),
     [
@@ -137,6 +138,7 @@ def test_pages_say(clinics, page, words):
     assert words in clinics.words(page)
 
 
+@pytest.mark.slow
 def test_a_member_gets_risks_once_a_sum_has_fitted_a_model(serve, clinics):
     assert len(clinics.client.get("/v1/risks").json()["items"]) == 5
     walk = SumWalk()

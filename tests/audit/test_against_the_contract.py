@@ -217,6 +217,7 @@ def test_contract_and_rules_tell_one_history(told):
     tell(told, AuditedPlay)
 
 
+@pytest.mark.ci
 @pytest.mark.integration
 def test_contract_and_rules_agree_on_a_few_random_walks():
     walk_at_random(AuditedPlay, walks=3, length=50)

@@ -209,6 +209,8 @@ def test_an_epoch_that_the_contract_cannot_open_is_refused(walk_events, change, 
     refused(walk, changed(walk, EpochOpened, lambda event: replace(event, **change)), reason)
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize(
     ("edit", "reason"),
     [

@@ -17,6 +17,8 @@ def page(*names):
     return f"<html><head><title>Audit</title></head><body><table>{cells}</table></body></html>"
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("file", ["Squares.ttf", "CubicSquares.otf"])
 def test_letters_are_embedded_from_an_installed_font_of_either_kind(tmp_path, monkeypatch, recwarn, file):
     install_only(monkeypatch, font_file(tmp_path / file, "東京駅"))

@@ -55,6 +55,7 @@ def test_text_json_page_and_pdf_have_the_tables_that_were_certified(verify):
     assert len(json.loads(lineage(report))["entity"]) == len(study.progress.sums)
 
 
+@pytest.mark.ci
 def test_a_bundle_that_fails_shows_no_results(verify):
     report = verify(finished_walk().history(), TrustInputs(final_transcript=bytes(32)))
     assert (report.passed, report.study, "study" in report.document()) == (False, None, False)

@@ -285,6 +285,7 @@ def test_the_budget_is_spent_from_the_first_receipts_on_and_cases_are_not_shown(
         assert not re.search(r"no differential privacy|\b0 (events|cases|of 0)|\d declared", text)
 
 
+@pytest.mark.ci
 def test_the_sums_of_forecasts_verify_and_the_report_speaks_of_no_risk(verify):
     walk = SumWalk(of_forecasts())
     walk.run_round()

@@ -368,6 +368,7 @@ HOSTILE: dict[str, bytes] = {
 }
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_bodies_are_answered(server: DevnetServer, name: str) -> None:
     reply = httpx.post(server.url, content=HOSTILE[name], timeout=PATIENCE, verify=NO_AUTHORITIES)

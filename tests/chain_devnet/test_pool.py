@@ -92,6 +92,7 @@ class Model:
         return ordered
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(
     st.lists(transactions | st.tuples(st.just("drop"), st.integers(0, 20)), max_size=40),

@@ -162,6 +162,7 @@ names = st.sampled_from(NAMES.split())
 HOME = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266"
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(fields=st.dictionaries(names, st.one_of(hexes, st.none()), max_size=6), code=st.binary(max_size=60))
 def test_no_call_or_bytecode_makes_the_machine_fail_inside(
@@ -173,6 +174,7 @@ def test_no_call_or_bytecode_makes_the_machine_fail_inside(
         assert "result" in reply or reply["error"]["code"] != INTERNAL_ERROR
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(kind=st.sampled_from([b"", b"\x01", b"\x02", b"\x04"]), fields=st.recursive(
     st.binary(max_size=34), lambda inner: st.lists(inner, max_size=13), max_leaves=20

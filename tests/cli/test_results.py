@@ -46,6 +46,7 @@ def node(tmp_path, empty_store):
     return followed
 
 
+@pytest.mark.slow
 def test_node_and_bundle_give_the_same_json_and_files(results, node, tmp_path):
     walk = finished_walk()
     write_bundle(walk.history(), bundle := tmp_path / "bundle.zip")
@@ -103,6 +104,7 @@ def test_before_the_first_sum_the_plan_and_the_sizes_are_shown(results, node):
     assert "North 256, South 128" in out
 
 
+@pytest.mark.slow
 def test_hostile_names_steer_no_terminal_and_stay_in_the_folder(results, node, tmp_path):
     code, out, _ = results("--dir", node(hostile_walk()), "--csv", folder := tmp_path / "a" / "b")
     assert (code, visible(out, "\n")) == (0, out)

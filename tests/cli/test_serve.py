@@ -202,6 +202,7 @@ def is_still_open(connection: socket.socket) -> bool:
     return False
 
 
+@pytest.mark.slow
 def test_a_node_ends_although_its_page_waits_for_a_chain_that_does_not_answer(
     demonstration: Demonstration, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

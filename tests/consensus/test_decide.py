@@ -93,6 +93,7 @@ def hash_of(given):
     return decide(given).manifest().hash()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V6")
 @given(st.randoms(use_true_random=False))
 @settings(max_examples=10)

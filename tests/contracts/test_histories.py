@@ -32,6 +32,7 @@ def test_contract_and_model_tell_one_history(told):
     assert told_once(told)
 
 
+@pytest.mark.ci
 def test_the_histories_together_make_every_call_and_prove_every_fault():
     plays = [play for told in HISTORIES for play in told_once(told)]
     assert set().union(*(play.accepted for play in plays)) == CALLS

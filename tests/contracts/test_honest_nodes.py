@@ -124,7 +124,7 @@ class HonestRounds:
         return proof.but(signature=one.signature)
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.threat("N5", "V4")
 @pytest.mark.parametrize("examples", [3, pytest.param(12, marks=pytest.mark.slow)])
 def test_no_proof_can_be_made_of_what_honest_nodes_say(local_evm, examples):

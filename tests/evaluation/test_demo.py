@@ -96,6 +96,7 @@ def test_without_attackers_everybody_is_admitted_lacking_a_modality_or_not(scena
         assert all(outcome.verdicts[index].weight > 0 for index in scenario.lacking)
 
 
+@pytest.mark.slow_after_first
 @in_every_scenario
 @pytest.mark.integration
 def test_whoever_lacks_a_modality_has_columns_that_never_stand(scenario: DemoScenario) -> None:

@@ -103,7 +103,6 @@ def test_an_epoch_is_announced_then_due_then_in_force(scene, owned):
     assert scene.gateway().open_epoch(scene.nodes[3], 1, change()) == opened
 
 
-@pytest.mark.slow_after_first
 @pytest.mark.ci
 def test_an_announcement_is_sent_once_and_again_only_when_it_was_replaced(scene, owned):
     first, second = change(), change(min_updates=2)

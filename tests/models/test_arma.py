@@ -117,6 +117,7 @@ def test_a_small_series_is_weighed_whole() -> None:
     assert fit_likelihood(y, Order(3)).rows == 29
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @settings(max_examples=60)
 @given(

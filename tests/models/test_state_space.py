@@ -309,6 +309,7 @@ def test_no_prediction_up_to_t_knows_y_from_t_on(name: str, t: int, seed: int) -
     np.testing.assert_array_equal(before, after)
 
 
+@pytest.mark.slow_after_first
 @pytest.mark.parametrize("name", NAMES)
 def test_an_episode_forgets_the_one_before(name: str) -> None:
     rng = np.random.default_rng(2)

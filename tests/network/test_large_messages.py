@@ -66,6 +66,7 @@ def sending():
         yield SimpleNamespace(slow=slow, other=other, node=node, line=line)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("requests", [1, NET_THREADS - 2])
 def test_a_large_message_crosses_a_slow_link_while_requests_time_out(sending, requests):
     slow, other = sending.slow, sending.other

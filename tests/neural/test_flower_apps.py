@@ -247,6 +247,7 @@ def test_the_command_simulates_an_app(tmp_path):
     assert "train_loss" in called("simulate", *flags.split()).out
 
 
+@pytest.mark.slow
 def test_a_folder_that_is_no_app_and_a_misspelt_key_get_one_line(tmp_path):
     with pytest.raises(FitError, match=r"there is no .*pyproject.toml; name the folder of a Flower app"):
         lf.simulate_network(tmp_path, members=4)

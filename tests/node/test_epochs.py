@@ -88,7 +88,7 @@ def _assert_left_once_the_owner_announces_other_rules(owned: Any, obstacle: str)
     assert owned.reasons(4) == ["admitted"] * NODES
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "change",
     [

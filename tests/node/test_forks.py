@@ -20,7 +20,7 @@ def _fork(world: Any, snapshot: str, empty_blocks: int) -> None:
         world.rpc.call("evm_mine")
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.threat("C1")
 @pytest.mark.parametrize(
     ("phase", "empty_blocks"),

@@ -211,7 +211,7 @@ def test_a_lost_key_is_replaced_and_the_ownership_follows_it(members: Members) -
     assert (members.world.gateway().owner(), members.file(1).config) == (key(6).address, members.world.config)
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "members", [pytest.param(CONTRACT_1, marks=pytest.mark.slow), CONTRACT_2, NEWEST_CONTRACT], indirect=True
 )

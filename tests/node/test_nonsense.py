@@ -61,7 +61,7 @@ def _bounded(agent: Any) -> None:
     assert len(node.inbox.notebook.receipts) <= 16
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.parametrize("examples", [30, pytest.param(300, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("phase", [Phase.OPEN, Phase.SEALED, Phase.SCORED])
 def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int) -> None:

@@ -66,7 +66,7 @@ def show() -> Iterator[Callable[..., Shown]]:
         yield shown
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.threat("C1")
 @pytest.mark.parametrize(
     ("url", "step"),

@@ -68,7 +68,7 @@ def test_a_member_that_is_restored_in_the_last_round_takes_part_in_the_successor
     assert absences(old, 1) == []
 
 
-@pytest.mark.slow
+@pytest.mark.ci
 @pytest.mark.parametrize("with_chain", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_a_mark_without_a_contract_is_the_predecessors_also_when_its_round_comes(old, with_chain) -> None:
     with as_released():

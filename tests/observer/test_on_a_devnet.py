@@ -113,6 +113,7 @@ def scene(tmp_path: Path) -> Iterator[Scene]:
         yield Scene(server.url, gateway, observe(store, source, made.federation, first, Finality(50)), store)
 
 
+@pytest.mark.slow
 def test_a_round_on_chain_becomes_rows_and_ends_at_the_transcript_of_the_contract(scene: Scene) -> None:
     sealed_in = scene.seal().block_hash
     state = scene.gateway.state()

@@ -78,6 +78,7 @@ def test_serve_shows_the_stored_rounds(workspace):
         server.end()
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(
     "workspace",
     [RELEASES[0], *(pytest.param(release, marks=pytest.mark.slow) for release in RELEASES[1:])],

@@ -55,7 +55,7 @@ def generated(horizon):
     return outcomes, modalities
 
 
-@pytest.mark.slow_after_first
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [{}, {"horizon": 30, "every": 15}, {"horizon": 30}, {"horizon": 30, "privacy": "secure-sum"}],

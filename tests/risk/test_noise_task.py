@@ -58,6 +58,7 @@ def require_neighbours(one, other):
     assert 0 < distances[-1] <= SENSITIVITY
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H8")
 @settings(max_examples=15, deadline=None)
 @given(st.integers(0, 2**32), st.integers(1, 200), st.sampled_from([1, 4, 1e6]), st.sampled_from([1, 256]))
@@ -170,6 +171,7 @@ def test_a_hazard_from_an_event_log_is_calibrated():
     assert np.corrcoef(risk, true)[0, 1] > 0.9
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None)
 @given(st.data())
 def test_any_bounded_totals_lead_to_a_usable_model(data):

@@ -185,6 +185,7 @@ def test_a_member_without_an_open_port_is_told_what_to_do() -> None:
     assert _invite("fifth", "west") == invitation
 
 
+@pytest.mark.ci
 def test_a_members_name_gets_another_key_only_on_request(doors: dict[str, int]) -> None:
     old = node_document(Peer(own_signer(Path("west")).address))
     assert "without --new-key" in _refusal("invite", "wets", "--new-key", "--dir", "south")

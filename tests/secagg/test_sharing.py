@@ -49,6 +49,7 @@ def sums(draw):
     return terms, updates, draw(st.permutations(range(terms.holders)))[: terms.faults + 1]
 
 
+@pytest.mark.ci
 @settings(max_examples=12)
 @given(sums())
 def test_any_bounded_updates_open_to_their_exact_sum(drawn):

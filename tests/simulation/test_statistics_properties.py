@@ -51,6 +51,7 @@ def test_many_more_fits_equal_the_pooled_ones(family, rows, terms, privacy):
     require_pooled_fit(family, rows, terms, privacy)
 
 
+@pytest.mark.slow
 @seeded
 @given(rows=TRIALS, min_cell=st.sampled_from([5, 0]))
 def test_counts_means_and_curves_equal_the_pooled_ones(rows, min_cell):

@@ -199,6 +199,7 @@ def test_h11_a_committee_cannot_certify_another_result_of_the_test(walk, refused
     assert why in second
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H11")
 def test_h11_nobody_is_rejected_on_directions_whose_sender_stays_away(walk, tmp_path):
     tested = walk.run_round(absent=[0])

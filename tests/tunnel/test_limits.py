@@ -124,6 +124,8 @@ def test_the_allowance_comes_back_with_time():
     assert source_of("::ffff:192.0.2.1") == source_of("192.0.2.1") != source_of("::ffff:192.0.2.2")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.threat("G4")
 @pytest.mark.parametrize("limit", ["MAX_CONNECTIONS", "MAX_OF_MEMBER", "MAX_OF_INVITEE"])
 def test_admitted_connections_are_limited(port, monkeypatch, limit):

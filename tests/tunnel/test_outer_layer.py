@@ -124,6 +124,7 @@ def test_an_authority_is_remembered_for_the_outer_layer_alone(tmp_path):
         assert failure(port.url).cause is Cause.UNTRUSTED
 
 
+@pytest.mark.ci
 def test_a_renewed_certificate_is_shown_and_a_broken_one_is_not(tmp_path, caplog):
     public, file = Authority(tmp_path, "public"), tmp_path / "both.pem"
 

@@ -149,6 +149,8 @@ def test_a_chain_is_not_moved_to_an_address_that_nobody_can_dial(tmp_path):
         chain_address(tmp_path, None, "wss://0.0.0.0:443")
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_an_authority_may_be_saved_as_windows_does(tmp_path, encoding):
     pem = Authority(tmp_path, "company").file.read_text()
