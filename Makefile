@@ -44,7 +44,8 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies test-locks lowest-imports
-.PHONY: docs test-ci ci-with-torch ci-without-torch test-changed bench-ratios bench-flower bench-reputation bench-tunnel system-programs
+.PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
+.PHONY: docs bench-flower bench-reputation bench-tunnel system-programs
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo

@@ -94,8 +94,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         by_fixture = not _FIXTURES_OF_INTEGRATION.isdisjoint(getattr(item, "fixturenames", ()))
         if by_fixture or item.path.parent.name in _DIRECTORIES_OF_INTEGRATION:
             item.add_marker(pytest.mark.integration)
-    # The files beside this one run whole federations: first, so that no worker ends alone with one.
-    items.sort(key=lambda item: item.path.parent != Path(__file__).parent)
+    # These files run whole federations: first, so that no worker ends alone with one.
+    here = Path(__file__).parent
+    items.sort(key=lambda item: item.path.parent != here and not item.path.stem.endswith("_nodes"))
 
 
 def pytest_collection_finish() -> None:
