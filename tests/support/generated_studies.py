@@ -107,5 +107,7 @@ def start_together(sites, kinds):
 
 def await_ends(sites, kinds):
     """Wait until each study is finished at all members; a forecast has no end, and waits for new rows."""
+    seconds = SECONDS * len(kinds)  # they take turns, so the first ends only after rounds of all others
     for study, kind in kinds.items():
-        reaches(sites, study, "running" if kind == "forecast" else "finished", sites.names, certified=1)
+        end = "running" if kind == "forecast" else "finished"
+        reaches(sites, study, end, sites.names, certified=1, seconds=seconds)
