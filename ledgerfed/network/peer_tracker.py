@@ -76,6 +76,7 @@ class _Known:
     moved: float = -inf
     second: int = 0
     said: Counter[tuple[str, bool]] = field(default_factory=Counter)
+    counting: threading.Lock = field(default_factory=threading.Lock)
     last: float = -inf
     delay: float | None = None
     identity: str = ""
@@ -143,20 +144,21 @@ class PeerTracker:
             raise InvalidValueError("the message is too large")
         if envelope.sender >= len(self.peers):
             raise VerificationError("the sender is no member")
-        known, second = self._of(envelope.sender), int(time.monotonic())
+        known = self._of(envelope.sender)
         heard = known.heard
         is_heard = heard is not None and heard.session == envelope.session
         if heard is not None and is_heard and not heard.is_new(envelope.counter):
             raise ConflictError("the message was accepted before")
-        if known.second != second:
-            known.second, known.said = second, Counter()
-        counted = lane_of(envelope.topic), is_heard
-        if known.said[counted] >= MAX_A_SECOND:
-            raise ConflictError("the sender exceeds its limit of messages")
         members = tuple(peer.address for peer in self.peers)
         own = EVERYONE if envelope.kind is Kind.HELLO else self._index  # a twin of this node may ask, too
-        require_authentic(envelope, signature, self._federation, members, own)
-        known.said[counted] += 1 + len(payload) // PART_BYTES
+        counted = lane_of(envelope.topic), is_heard
+        with known.counting:  # else each further thread could let one more message pass the limit
+            if known.second != (second := int(time.monotonic())):
+                known.second, known.said = second, Counter()
+            if known.said[counted] >= MAX_A_SECOND:
+                raise ConflictError("the sender exceeds its limit of messages")
+            require_authentic(envelope, signature, self._federation, members, own)
+            known.said[counted] += 1 + len(payload) // PART_BYTES
         data: bytes = payload.to_bytes()
         if keccak(data) != envelope.data:
             raise VerificationError("the data does not have the hash in the envelope")

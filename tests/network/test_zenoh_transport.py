@@ -538,11 +538,15 @@ def test_a_member_that_floods_is_hardly_read_and_the_others_are_heard(
 ) -> None:
     _, listener, flooder = nodes = new_town(3).start_all()
     monkeypatch.setattr(peer_tracker, "time", SimpleNamespace(monotonic=lambda: 5.0))  # all within one second
-    checked: list[int] = []
+    checked: list[tuple[int, int]] = []
     check = peer_tracker.require_authentic
-    monkeypatch.setattr(
-        peer_tracker, "require_authentic", lambda *given: checked.append(given[0].sender) or check(*given)
-    )
+
+    def check_slowly(envelope, signature, federation, members, reader: int) -> None:
+        checked.append((envelope.sender, reader))
+        time.sleep(0.001)  # another thread gets to the limit meanwhile
+        check(envelope, signature, federation, members, reader)
+
+    monkeypatch.setattr(peer_tracker, "require_authentic", check_slowly)
     for number in range(3000):
         data = b"%d" % number
         flooder._wire.put(data, flooder._seal(Kind.GOSSIP, "leaves", EVERYONE, data)[0])
@@ -555,7 +559,8 @@ def test_a_member_that_floods_is_hardly_read_and_the_others_are_heard(
         )
     )
     assert honest == [b"%d" % number for number in range(0, 3000, 100)]
-    assert checked.count(2) <= 2 * (MAX_A_SECOND + 1), "two nodes listen"
+    assert 0 < checked.count((2, 1)) <= MAX_A_SECOND
+    assert checked.count((2, 0)) <= MAX_A_SECOND
 
 
 @pytest.mark.threat("B3")
