@@ -75,15 +75,15 @@ test-ci:
 		$(MAKE) --jobs 1 ci-without-torch ci-with-torch ALONE="-n 0 --exitfirst"
 
 ci-without-torch:
-	$(ON_DISK) $(PYTEST) -n 2 -m "ci and slow and not torch" --continue-from $(CI_RECORD) $(ALONE)
+	$(ON_DISK) $(PYTEST) -n 2 -m "ci and slow and not torch" --continue-from=$(CI_RECORD) $(ALONE)
 
 ci-with-torch:
-	$(ON_DISK) $(WITH_TORCH) -m pytest -m "ci and torch" --continue-from $(CI_RECORD) $(ALONE) \
+	$(ON_DISK) $(WITH_TORCH) -m pytest -m "ci and torch" --continue-from=$(CI_RECORD) $(ALONE) \
 		$$(grep -rl --include 'test_*.py' mark.torch tests)
 
 # The same command goes on after a stop or a failure. The run after a complete one begins anew.
 test-all: system-programs lint analyse docs $(CLIENTS) $(BROWSER) $(API_CLIENTS) $(FLOWER)/installed
-	$(ON_DISK) $(PYTEST) -m "not torch" --hypothesis-profile "more examples" --continue-from $(RECORD)
+	$(ON_DISK) $(PYTEST) -n 2 -m "not torch" --hypothesis-profile "more examples" --continue-from=$(RECORD)
 	mv $(RECORD) $(RECORD).complete
 
 # conda-forge has no squid, so these come from the system's packages.

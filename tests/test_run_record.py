@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import sys
 from pathlib import Path
 
@@ -61,3 +62,13 @@ def test_failures_of_workers_run_again_until_they_pass_and_are_then_named_as_fla
     assert (code, ran) == (1, ["test_a", "test_c"])
     assert [line.split()[1] for line in said.splitlines() if "FLAKY" in line] == ["test_few.py::test_a"]
     assert run(tmp_path, "-n", "2")[:2] == (0, ["test_c"])
+
+
+@pytest.mark.parametrize("target", ["ci-without-torch", "test-all"])
+def test_the_makefile_can_continue_from_a_record_that_exists(tmp_path, target):
+    root, record = Path(__file__).parents[1], tmp_path / "record"
+    record.write_text("")
+    planned = finished(["make", "--dry-run", target, f"RECORD={record}", f"CI_RECORD={record}"], cwd=root)
+    (line,) = [line for line in planned.stdout.splitlines() if "--continue-from" in line]
+    done = finished([sys.executable, "-m", "pytest", *shlex.split(line)[2:], "--markers"], cwd=root)
+    assert done.returncode == 0, done.stderr

@@ -1,4 +1,6 @@
-"""A plugin of pytest with which a long run can be stopped and continued: `--continue-from FILE`.
+"""A plugin of pytest with which a long run can be stopped and continued: `--continue-from=FILE`.
+
+Without the `=`, pytest takes a FILE that exists for the place of the tests, and never loads this plugin.
 
 Rules:
 - FILE gets a line for each test as soon as it has ended, so a run that is killed loses only running tests;
