@@ -94,7 +94,7 @@ LEFT_OPEN_OF_NETWORKS = "how members trained and gossiped, and whether scores ar
 LEFT_OPEN_OF_FORECASTS = "whether scores are true: they come from private rows, so they are only signed"
 LEFT_OPEN_OF_PLANS = "whether members answered from true rows, and always from the same: no bundle shows it"
 LEFT_OPEN_OF_CHARTERS = (
-    "whether the approved settings give this configuration: that needs the task, and each node checks it",
+    "whether the rest of the configuration follows from the approved settings: each node checks that",
     "when members signed, whether they were in the consortium, and whether a later answer was left out",
 )
 LEFT_OPEN_OF_NOISE = "whether members added their noise: no bundle shows it, and no verifier tells"
@@ -2949,6 +2949,25 @@ def signed_part(signed, key, kind, proposal):
     return part
 
 
+def check_approved(config, settings):
+    """Check that a study's first configuration has the privacy mode and the plan of the signed settings."""
+    wanted, basis, task = settings.get("privacy"), config["basis"], task_name_of(config)
+    same("whether updates are hidden, as approved", "privacy" in config, wanted is not None)
+    if wanted is not None:
+        noise = config["privacy"].get("noise", {"epsilon": 0, "delta": 0})
+        stated = [wanted.get("epsilon") or 0, wanted.get("delta") or noise["delta"]]
+        same("the approved noise", [float(noise["epsilon"]), float(noise["delta"])], [*map(float, stated)])
+    if task in ("statistics", "risk", "network", "transformer"):
+        approved = settings["plan" if task == "statistics" else "basis"]
+        need(canonical(approved) == canonical(basis), "the study ran another plan than was approved")
+    elif task == "forecast":
+        named = settings["columns"] + settings["flags"] + [x["column"] for x in settings.get("observed", [])]
+        read = {name for one in basis["channels"] for name in one["channels"]} - {"public holiday"}
+        found = [basis["target"]["name"], basis.get("encodings", []), config.get("min_series", 1)]
+        approved = [settings["target"], settings.get("encodings", []), settings["min_series"]]
+        need(found == approved and read <= {*named}, "the study ran another plan than was approved")
+
+
 def check_charter(config, chain, charter, later):
     """Check who agreed to a study, and that only quorums changed its contract; yield what was found."""
     same(
@@ -2967,6 +2986,7 @@ def check_charter(config, chain, charter, later):
     same("the first registry", [event["member"] for event in registered if not event["epoch"]], members)
     about = [chain["chain_id"], config["name"], task_name_of(config)]
     same("the study's chain, name and task", about, [proposal[key] for key in ("chain_id", "name", "task")])
+    check_approved(config, document(proposal["settings"].encode()))
     if "roster" in config:
         same("the stakes of the roster", config["roster"], [one["stake"] for one in approvals])
     if "training" in config:
@@ -2990,6 +3010,7 @@ def check_charter(config, chain, charter, later):
         order.append((index, answer["number"], H(canonical(answer))))
     need(order == sorted({*order}), "the later answers are not in their order, once each")
     yield "PASS", f"all {len(members)} founding members signed the charter, and its contract owned itself"
+    yield "PASS", f"the study ran with the approved privacy mode{'' if plug_in_of(config) else ' and plan'}"
     for answer in (one["answer"] for one in later["answers"]):
         yield "NOTE", f"member {members.index(answer['author'])} later signed {answer['stance']!r:.20}"
     for event in (event for event in registered if event["epoch"]):

@@ -4,6 +4,7 @@ Rules:
 - the charter is the blob that the configuration names, so the study's transcript begins with it;
 - its members, name, task and stakes are those with which the contract began, and a network's first sizes
   follow from the stakes (`protocol.sizes`);
+- its plan and privacy mode are those of the signed settings (`audit.approved`);
 - the contract began as its own owner, and until a quorum names another, only a quorum changes it;
 - later answers are founding members' own, but no certificate covers them: an exporter can leave one out.
 
@@ -18,6 +19,7 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import Any, Final
 
+from ledgerfed.audit.approved import require_as_approved
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.round_checks import blob, same
 from ledgerfed.errors import VerificationError
@@ -142,6 +144,7 @@ def check_charter(
     same("the chain of the proposal", proposal.federation.chain_id, study.chain_id)
     same("the name in the configuration", config.name, proposal.name)
     same("the task in the configuration", config.task_name, proposal.task)
+    require_as_approved(proposal, config)
     if founded.members != charter.members:
         raise VerificationError(
             f"the contract began with {_spelt(founded.members)}, and the study was approved by "
@@ -207,9 +210,9 @@ def _detail(answer: Answer, least: int) -> str:
     if answer.stance is not Stance.APPROVE:
         return answer.reason
     size = "" if answer.stake is None else f", with the size {answer.stake.size}"
-    return f"for {max(least, answer.least)} members or more{size}" + f"; {answer.reason}" * bool(
-        answer.reason
-    )
+    exposed = f"it accepts that the difference from an earlier study shows the figures of {_spelt(answer.exposes)}"
+    parts = f"for {max(least, answer.least)} members or more{size}", answer.reason, exposed * bool(answer.exposes)
+    return "; ".join(filter(None, parts))
 
 
 def _spelt(members: Sequence[bytes]) -> str:

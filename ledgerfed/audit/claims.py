@@ -253,7 +253,9 @@ def _of_charter(config: FederationConfig) -> Iterator[Claim]:
     yield _proved("owner", what, CHARTER)
     what = "when members proposed, approved, left or voted to close: each time is its signer's own"
     yield Claim(Standing.SIGNED, "times", what)
-    what = "that the approved settings give this configuration; that needs the task, and each node checks it"
+    ran = "privacy mode" if config.plug_in else "plan and privacy mode"
+    yield _proved("approved", f"that the study ran with the approved {ran}", CHARTER)
+    what = "that the rest of its configuration follows from the approved settings; each node checks that"
     yield Claim(Standing.NOT_CHECKED, "settings", what)
     what = "that the signers were members of the consortium, and what the study's predecessor was"
     yield Claim(Standing.NOT_CHECKED, "consortium", what)

@@ -126,7 +126,7 @@ def study_show(
 
 
 @study_app.command("approve")
-@with_flags("name table data modalities least yes directory as_json", ColumnKeywords, ReadingKeywords)
+@with_flags("name table data modalities least expose yes directory as_json", ColumnKeywords, ReadingKeywords)
 def study_approve(
     name: Name,
     table: Table = "",
@@ -165,6 +165,7 @@ def study_approve(
     said = (
         f"your node uses these files for {name!r} from now on" if is_member else f"you have approved {name!r}"
     )
+    said += f", and you accept exposing {', '.join(brought.expose)}" * bool(brought.expose)
     unread = site.lines() if yes else ()
     _tell_signed(directory, name, said, as_json, {"site": site.document()}, unread, is_signed=not is_member)
 
@@ -173,6 +174,13 @@ def study_approve(
 def study_decline(
     name: Name,
     reason: Reason = "",
+    expose: Annotated[
+        str | None,
+        typer.Option(
+            metavar="MEMBER",
+            help="Your own name, to allow that the difference from an earlier study shows your figures.",
+        ),
+    ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
@@ -183,7 +191,7 @@ def study_decline(
 
     Example: ledgerfed study decline sepsis --reason "Our consent form does not cover it"
     """
-    _keep_out(directory, name, reason, as_json)
+    _keep_out(directory, name, reason, as_json, expose)
 
 
 @study_app.command("leave")
@@ -259,13 +267,13 @@ def study_close(
     )
 
 
-def _keep_out(directory: Path, name: str, reason: str, as_json: bool) -> None:
+def _keep_out(directory: Path, name: str, reason: str, as_json: bool, expose: str | None = None) -> None:
     from ledgerfed.membership.studies.record import Stage
     from ledgerfed.protocol.charter import Stance
     from ledgerfed.runtime.studies.answering import answer_study
     from ledgerfed.runtime.studies.overview import Part, summary_named
 
-    record = answer_study(directory, name, Stance.DECLINE, reason)
+    record = answer_study(directory, name, Stance.DECLINE, reason, [*filter(None, [expose])])
     if summary_named(directory, name).part is Part.LEFT:
         said = f"you have left {name!r}; your node sends nothing more, and what it has sent stays"
     else:

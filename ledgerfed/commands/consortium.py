@@ -85,10 +85,14 @@ class ConsortiumStudy:
             approve_study(self._directory, self.name, brought, self._tell)
         return self.status
 
-    def decline(self, reason: str = "") -> StudySummary:
-        """Take no part; all members can read the `reason`. A member of a study that has started leaves it."""
+    def decline(self, reason: str = "", *, expose: str | None = None) -> StudySummary:
+        """Take no part; all members can read the `reason`. A member of a study that has started leaves it.
+
+        With its own name as `expose`, the site allows that the difference from an earlier study shows its
+        figures.
+        """
         with file_errors():
-            answer_study(self._directory, self.name, Stance.DECLINE, reason)
+            answer_study(self._directory, self.name, Stance.DECLINE, reason, [*filter(None, [expose])])
         return self.status
 
     def leave(self, reason: str = "") -> StudySummary:

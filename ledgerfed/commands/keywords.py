@@ -346,6 +346,15 @@ class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
     least: Annotated[
         int | None, Option("Your approval holds only for a study of so many members.", settings={"min": 2})
     ]
+    expose: Annotated[
+        Sequence[str],
+        Option(
+            "Accept, on the record, that the difference from an earlier study shows this member's figures.",
+            written=list[str] | None,
+            default=(),
+            settings={"metavar": "MEMBER"},
+        ),
+    ]
 
 
 class JoinKeywords(TableKeywords, RunKeywords, ClientKeywords, PortKeywords, total=False):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -137,19 +137,24 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         other_size=given["other_size"],
         task=given["task"] or (record.proposal.task if has_named_task else None),
         least=given["least"] or (summary.own and summary.own.least) or FEWEST_IN_STUDY,
+        expose=listed_names(given["expose"]),
     )
+
+
+def listed_names(given: str | Sequence[str]) -> list[str]:
+    """Return members' names, which may also stand in one text with commas."""
+    return [one.strip() for text in ([given] if isinstance(given, str) else given) for one in text.split(",")]
 
 
 def _asked(
     directory: Path, name: str, table: Place, purpose: str, given: ProposeKeywords, tell: Reporter
 ) -> tuple[Asked, int, Offer]:
     """Check the offer before any file is read; return also the fewest members with which it starts."""
-    home, named = consortium_home(directory), given["invite"]
-    names = [named] if isinstance(named, str) else named
+    home = consortium_home(directory)
     offer = Offer(
         name=name,
         purpose=purpose,
-        invited=[one.strip() for text in names for one in text.split(",")],
+        invited=listed_names(given["invite"]),
         least=given["least"],
         days=given["days"],
         predecessor=given["predecessor"],

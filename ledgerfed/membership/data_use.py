@@ -10,10 +10,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from ledgerfed.modalities.named import named_in
 from ledgerfed.protocol.encoding import Encoding
 
-_NAMING: Final = ("variables", "attributes", "codes", "channels")
-"""The settings in which the built-in encoders list what they read."""
 _HOLDS: Final = {
     "image": "images",
     "bands": "recordings",
@@ -71,15 +70,13 @@ class Patients:
 
 def modality_reads(encodings: Iterable[Encoding]) -> tuple[Read, ...]:
     """Return what each of these modalities is read for; no encoder is loaded."""
-    return tuple(Read(_source(one), named_in(one)) for one in encodings)
+    return tuple(Read(_source(one), columns_read(one)) for one in encodings)
 
 
-def named_in(encoding: Encoding) -> tuple[str, ...]:
-    """Return the columns, codes and channels that the settings of a modality name."""
-    lists = (encoding.settings.get(key) for key in _NAMING)
-    named = [str(name) for names in lists if isinstance(names, list) for name in names]
+def columns_read(encoding: Encoding) -> tuple[str, ...]:
+    """Return the columns, codes and channels that a modality is read for."""
     age = ["the date of birth, for the age"] if encoding.settings.get("age") else []
-    return tuple(dict.fromkeys([*named, *age]))
+    return *named_in(encoding.settings), *age
 
 
 def _source(encoding: Encoding) -> str:

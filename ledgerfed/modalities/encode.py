@@ -19,7 +19,9 @@ from ledgerfed.modalities.clocks import require_same_clock, time_text
 from ledgerfed.modalities.code_lists import lists_events
 from ledgerfed.modalities.durations import duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, FetchingEncoder, ModalityTable, Work
+from ledgerfed.modalities.event_rows import BIRTH
 from ledgerfed.modalities.labels import counted, label, positions
+from ledgerfed.modalities.named import named_in
 from ledgerfed.modalities.redcap import is_export, tidied
 from ledgerfed.modalities.registry import load_encoder
 from ledgerfed.protocol.encoding import Encoding, Settings
@@ -72,8 +74,20 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
                 f"here, but the federation pinned {encoding.weights or 'none'}; install the same weights"
             )
         found = _checked(encoding.encoder, encoder.encode(table, cases, settings, work), cases)
+    if encoding.encoder in _OF_VARIABLES:
+        _require_named(encoding, found)
     notes = (*notes, *found.notes, *_timing(table, cases, found))
     return Encoded(found.features, found.values, found.present, tuple(dict.fromkeys(notes)))
+
+
+def _require_named(encoding: Encoding, found: Encoded) -> None:
+    """Raise ConfigurationError for a feature of anything that the member was not shown."""
+    shown = {*named_in(encoding.settings), *[BIRTH] * bool(encoding.settings.get("age"))}
+    for feature in (one for one in found.features if label(one.variable) not in shown):
+        raise ConfigurationError(
+            f"the modality {encoding.name!r} would use {feature.variable!r}, which its settings do not name; "
+            "nothing of it is used. Ask the proposer for a successor that names it"
+        )
 
 
 def _pinnable(value: Any) -> Any:

@@ -10,6 +10,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.durations import parse_duration
 from ledgerfed.modalities.encoder import Clock, ModalityTable
 from ledgerfed.modalities.labels import label
+from ledgerfed.modalities.named import names_of
 from ledgerfed.protocol.encoding import Settings
 
 
@@ -72,7 +73,6 @@ class Options:
         raise InvalidValueError(f"{self.table.origin}: the setting {key!r} takes {expected}, got {value!r}")
 
     def _names(self, key: str, value: object) -> list[str]:
-        names = [value] if isinstance(value, str) else value
-        if not isinstance(names, list | tuple) or not all(isinstance(name, str | int) for name in names):
+        if (names := names_of(value)) is None:
             self.refuse(key, "a list of names", value)
-        return list(dict.fromkeys(map(label, names)))
+        return names

@@ -3,7 +3,8 @@
 Rules:
 - it reads nothing of the inner TLS, and connects only to what the node offers (`tunnel.services`);
 - a stranger gets a nonce and a refusal (`tunnel.admission`), within the limits of `arrivals`;
-- it keeps MAX_CONNECTIONS admitted connections, MAX_OF_MEMBER of a key, MAX_OF_INVITEE of an invitation;
+- it keeps MAX_CONNECTIONS admitted connections, MAX_OF_MEMBER of a member with all its TLS keys, and
+  MAX_OF_INVITEE of an invitation;
 - every CHECK_SECONDS it asks again whether a caller may stay, and ends the connection after the second no.
   So a removed member's node can still read of its removal.
 
@@ -33,7 +34,7 @@ from websockets.http11 import Request, Response
 from ledgerfed.errors import InvalidValueError, LedgerFedError, VerificationError
 from ledgerfed.network.arrivals import Arrival, Arrivals
 from ledgerfed.network.certificate import Certificate
-from ledgerfed.network.peer import PASS_BYTES, PUBLIC_BYTES
+from ledgerfed.network.peer import PASS_BYTES, PUBLIC_BYTES, signer_of_pass
 from ledgerfed.network.tls import TlsKey, require_signed
 from ledgerfed.network.web_server import listen
 from ledgerfed.tunnel.address import SERVICES
@@ -155,8 +156,8 @@ class Front:
 
     @contextmanager
     def _counted(self, outer: _Accepted, holder: bytes) -> Iterator[None]:
-        most = MAX_OF_MEMBER if len(holder) == PASS_BYTES else MAX_OF_INVITEE
-        counted = holder[:PUBLIC_BYTES]
+        member = signer_of_pass(holder) if len(holder) == PASS_BYTES else None
+        counted, most = (holder, MAX_OF_INVITEE) if member is None else (member, MAX_OF_MEMBER)
         if len(self._admitted) >= MAX_CONNECTIONS or self._counts[counted] >= most:
             raise _RefusedError(Refusal.TOO_MANY)
         self._admitted[outer] = holder

@@ -9,10 +9,8 @@ import ssl
 from collections.abc import Callable
 from functools import lru_cache
 
-from ledgerfed.errors import LedgerFedError
-from ledgerfed.network.peer import PUBLIC_BYTES, pass_digest
+from ledgerfed.network.peer import signer_of_pass
 from ledgerfed.network.tls import TlsKey
-from ledgerfed.protocol.signature import recover_address
 
 
 class MemberTls:
@@ -28,7 +26,7 @@ class MemberTls:
 
     def admits(self, vouched: bytes) -> bool:
         """Return whether a pass is a member's; the server accepts that member's newest one from then on."""
-        address = _signer_of(vouched)
+        address = signer_of_pass(vouched)
         if address is None or not self._is_member(address):
             return vouched == self._key.vouched
         self._shown[address] = vouched
@@ -44,11 +42,3 @@ class MemberTls:
         context = self._key.context_for_members([self._key.vouched])
         context.sni_callback = choose
         return context
-
-
-@lru_cache(maxsize=2048)
-def _signer_of(vouched: bytes) -> bytes | None:
-    try:
-        return recover_address(pass_digest(vouched[:PUBLIC_BYTES]), vouched[PUBLIC_BYTES:])
-    except LedgerFedError:
-        return None

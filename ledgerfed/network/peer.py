@@ -7,16 +7,17 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import Annotated, Any, Final, Protocol, Self
 from urllib.parse import urlsplit
 
-from ledgerfed.errors import ConflictError, InvalidValueError
+from ledgerfed.errors import ConflictError, InvalidValueError, LedgerFedError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.document import Record, unset, without_unset
 from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import Address, keccak
-from ledgerfed.protocol.signature import SIGNATURE_BYTES, require_signer
+from ledgerfed.protocol.signature import SIGNATURE_BYTES, recover_address, require_signer
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.tunnel.address import SCHEME
 
@@ -81,6 +82,15 @@ def twin_at(place: str) -> ConflictError:
 def pass_digest(public: bytes) -> bytes:
     """Return the digest that a node key signs to confirm its TLS key."""
     return keccak(b"ledgerfed TLS key " + public)
+
+
+@lru_cache(maxsize=2048)
+def signer_of_pass(vouched: bytes) -> bytes | None:
+    """Return the address of the node key that has signed a pass; None if it has no signature."""
+    try:
+        return recover_address(pass_digest(vouched[:PUBLIC_BYTES]), vouched[PUBLIC_BYTES:])
+    except LedgerFedError:
+        return None
 
 
 def peer_url(address: str) -> str:

@@ -42,8 +42,8 @@ class Consenting:
         self._told: tuple[Offer, ...] = ()
         self._seen: object = None
         self.is_given = False
-        self.limits: Callable[[FederationConfig, tuple[bytes, ...]], str | None] = lambda *_: None
-        """Says at each look why the site sends nothing under these rules and with these members."""
+        self.limits: Callable[[FederationConfig, tuple[bytes, ...], bool], str | None] = lambda *_: None
+        """Says at each look why the site sends nothing: given rules, members, and if a round is certified."""
         self.objection: str | None = None
         self.is_withheld: Callable[[], bool] = lambda: False
         """Says whether the member's data must not be used under any terms, as after it left a study."""
@@ -64,7 +64,8 @@ class Consenting:
         Raises:
             ConfigurationError: the member's file is damaged.
         """
-        before, self.objection = self.objection, self.limits(self._chain.config, self._chain.view.members)
+        before, view = self.objection, self._chain.view
+        self.objection = self.limits(self._chain.config, view.members, bool(view.certified))
         if before != self.objection:
             self._seen = None
             self._reporter.report(TERMS, self.objection or "the study is within this site's limits again")

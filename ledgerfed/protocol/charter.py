@@ -15,12 +15,12 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Annotated, ClassVar, Final
+from typing import Annotated, Any, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.document import Document, in_words
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.hashing import Address, Hash, Signature, to_hex
+from ledgerfed.protocol.hashing import Address, Hash, Signature, require_range, to_hex
 from ledgerfed.protocol.signature import require_signer
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.protocol.typed_data import typed_digest
@@ -103,7 +103,8 @@ class Answer(Document):
     """What the member `author` says on the proposal with this hash; a higher `number` is a later answer.
 
     An approval holds for a study of at `least` so many members, and has the `stake` that the scheme `sum`
-    needs.
+    needs. The author accepts that the study's difference from an earlier one `exposes` the figures of these
+    members, itself or others; a document has that key only if it names any.
     """
 
     CONSTANTS: ClassVar = {"kind": "study answer"}
@@ -115,10 +116,22 @@ class Answer(Document):
     reason: str = ""
     least: _Members = FEWEST_IN_STUDY
     stake: Stake | None = None
+    exposes: tuple[Address, ...] = ()
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
         _require_text("a reason", self.reason)
+        require_range("the number of exposed members", len(self.exposes), 0, MOST_INVITED)
+
+    def document(self) -> Any:
+        """Return the JSON object."""
+        return {key: value for key, value in Document.document(self).items() if value or key != "exposes"}
+
+    @classmethod
+    def from_document(cls, document: object) -> Answer:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        names_some = isinstance(document, dict) and document.get("exposes")
+        return cls.completed(document) if names_some else cls.completed(document, exposes=())
 
 
 @dataclass(frozen=True, slots=True)

@@ -99,7 +99,7 @@ class DescentSums:
         values = gradient_of(
             used, rows, basis, theta=theta, share=allowed.cases / cases, allowed=allowed, seed=seed
         )
-        events = events_of(used) if is_last_step(before) else 0
+        events = events_of(used, seed if descent.number > 1 else None) if is_last_step(before) else 0
         level = (level_of(descent, start.tested),) if descent.stage is Stage.TEST and start.tested else ()
         return Summand((*values, events), cases, patients.spends(), level)
 

@@ -3,6 +3,8 @@
 Rules:
 - a direction is the gradient at the member's own intercepts, in its own standard errors. So neither its
   event rate nor its size is in it, and with under TRUSTED events it is shortened;
+- every number that follows from the member's events has new noise in each sum, so that the sums with and
+  without a member do not show its events. Only the first fit's total of events is exact;
 - a gradient is clipped to CLIP reaches, and both get noise of NOISE. That is no differential privacy;
 - a modality that a case lacks is filled in from the member's other cases;
 - a vote has three significant bits.
@@ -54,13 +56,15 @@ def direction_of(
     residuals, weights = (part.sum(1) for part in alone.residuals(alone.log_odds(own)))
     weight = max(float(weights.sum()), 1e-9)
     scores = (residuals - weights * residuals.sum() / weight) @ rows.X / np.sqrt(weight)
-    noisy = scores * _kept(scores, DIRECTION_CLIP * root) + NOISE * _normal(seed, len(scores))
+    noise = NOISE * _normal(seed, len(scores) + len(own))
+    noisy = scores * _kept(scores, DIRECTION_CLIP * root) + noise[: len(scores)]
+    told = own + noise[len(scores) :] / np.sqrt(max(1.0, weight / len(own)))
     trust = np.sqrt(min(cohort.events, len(cohort) - cohort.events, TRUSTED) / TRUSTED)
     direction = trust * noisy * agreement.RADIUS * ONE / (agreement.LENGTH * root)
-    share = 4 * weight / (len(cohort) * basis.parts)
+    share = 4 * float(alone.residuals(alone.log_odds(told))[1].sum()) / (len(cohort) * basis.parts)
     values = (
         *_within(direction, agreement.RADIUS),
-        *_within(own * ONE, START),
+        *_within(told * ONE, START),
         *_within(np.array([2 * share - 1]) * HALF_WEIGHT, HALF_WEIGHT),
     )
     curvature = float(np.linalg.norm(rows.X * np.sqrt(weights / weight)[:, None], 2)) ** 2
@@ -104,9 +108,10 @@ def gradient_of(
     )
 
 
-def events_of(cohort: Cohort) -> int:
-    """Return the number that ends a member's update in the last step."""
-    return min(cohort.events, MOST_EVENTS)
+def events_of(cohort: Cohort, seed: bytes | None = None) -> int:
+    """Return the number that ends a member's update in the last step; with a `seed` it has noise."""
+    noise = 0.0 if seed is None else NOISE * np.sqrt(cohort.events + 1) * _normal(b"events" + seed, 1)[0]
+    return min(cohort.events + round(float(noise)), MOST_EVENTS)
 
 
 def _completed(cohort: Cohort, rows: RiskRows, basis: RiskBasis) -> RiskRows:

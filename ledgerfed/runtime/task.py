@@ -134,6 +134,9 @@ class Task(TaskSettings):
         del site
         return Patients(known_by=KnownBy.NOTHING, how=f"the task {config.task_name!r} does not list them")
 
+    def approve(self, site: Site, config: FederationConfig) -> None:
+        """Keep what must stay as the member approves it; called before each approval until the start."""
+
     def has_fixed_rows(self, site: Site) -> bool:
         """Return whether later changes of the member's files no longer reach the task."""
         del site

@@ -147,11 +147,16 @@ def _without(table: Table, as_read: Table) -> Table:
     return replace(table, columns={name: table.columns[name] for name in as_read.columns})
 
 
-def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
-    """Return the column of each channel that the basis uses and the table has."""
+def table_channels(basis: Basis) -> list[Channel]:
+    """Return the channels that a basis takes from a member's table; no other column is used but the target."""
     encoded = {encoding.name for encoding in basis.encodings}
     terms = (term for term in basis.channels if term.modality not in encoded and term != PUBLIC_HOLIDAY)
-    wanted = {(term.modality, name): term for term in terms for name in term.channels}
+    return [*dict.fromkeys((term.modality, name) for term in terms for name in term.channels)]
+
+
+def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
+    """Return the column of each channel that the basis uses and the table has."""
+    wanted = table_channels(basis)
     alone = [channel for _, channel in wanted]
     one_of_holidays = sum(map(tells_of_holidays, alone)) == 1
     found, missing = {}, []

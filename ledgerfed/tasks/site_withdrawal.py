@@ -2,8 +2,9 @@
 
 Rules:
 - an id must be known to a study or be withdrawn already. Else nobody is withdrawn;
-- the consortium's record of withdrawals holds for every study that predicts risks, also for later ones. No
-  other task leaves a patient out by itself, so a later study of one is refused while its table has the id;
+- the consortium's record of withdrawals holds for all studies, also later ones. Risk models refit without the
+  patient; statistics drop it until their rows are fixed for good, and forecasts when they next read their
+  table. A plug-in is refused, and gets no data, while its table has the id;
 - every study that has, or is promised, the site's data gets an answer, and one that fails stops no other.
 
 Internal: it may change in any release.
@@ -23,7 +24,7 @@ from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.modalities.same_ids import plain
-from ledgerfed.protocol.task import RISK, STATISTICS
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.runtime.progress import CallbackReporter, Reporter
 from ledgerfed.runtime.storage import member_record
 from ledgerfed.runtime.storage.withdrawal_record import add_to_record, read_record
@@ -34,9 +35,7 @@ from ledgerfed.tasks.products import product_in
 from ledgerfed.tasks.withdrawal import WAIT_SECONDS, State, Withdrawal, remedy_of, units_of
 
 _QUIET: Final = CallbackReporter(lambda _: None)
-_LATER: Final = (
-    "later risk models leave it out; a study of another task is refused while its table has the id"
-)
+_LATER: Final = "later studies leave it out, also if a later table has the id again"
 
 
 class Reach(StrEnum):
@@ -198,7 +197,7 @@ class _Study:
             reach, why = Reach.NOT_IN, "it has not had this id"
         elif made is not None and (not is_over or made.state in (State.OUT, State.NEVER_IN)):
             reach, why = Reach.REACHED, f"{made.state}: {made.summary}"
-        elif self._honours() and not is_over:
+        elif (self._honours() or _drops_at_the_start(study)) and not is_over:
             reach, why = Reach.REACHED, "it has no round here yet, and leaves the patient out"
         else:
             reach, why = Reach.NOT_REACHED, _remedy(study)
@@ -206,6 +205,15 @@ class _Study:
                 made, notes=tuple(note for note in made.notes if "`ledgerfed up`" not in note)
             )
         return StudyReach(id=unit, study=self.name, reach=reach, why=why, withdrawal=made)
+
+
+def _drops_at_the_start(study: SiteStudy) -> bool:
+    """Return whether a study has yet to read the rows that it will use."""
+    from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
+
+    if study.outline.task == STATISTICS:
+        return study.folder is not None and not (study.folder / SNAPSHOT).exists()
+    return study.standing is Standing.APPROVED and study.outline.task == FORECAST
 
 
 def _has_history(study: SiteStudy) -> bool:

@@ -29,7 +29,8 @@ from ledgerfed.tasks.network.defaults import network_config
     ],
 )
 def test_a_studys_first_sizes_follow_from_its_approvals(verify, stated, first, passes):
-    proposal, (basis, shards) = replace(PROPOSAL, task="network"), genesis_of()
+    basis, shards = genesis_of()
+    proposal = replace(PROPOSAL, task="network", settings=f'{{"basis":{basis.to_bytes().decode()}}}')
     stakes = enumerate(size and Stake(size) for size in stated)
     approvals = tuple(answer(index, proposal=proposal, stake=stake) for index, stake in stakes)
     config = with_sizes(network_config(proposal.name, basis, 4), first)

@@ -157,7 +157,7 @@ def limits_of(sites, record):
     config = require_founded(record.folder).config
     site = remembered(record.folder).site(record.folder, QUIET)
     limits = SiteLimits(site, config, sites.address("north"))
-    return lambda members=record.founders, config=config: limits(config, members)
+    return lambda members=record.founders, config=config: limits(config, members, False)
 
 
 @pytest.mark.threat("Y1")

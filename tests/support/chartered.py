@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.charter import (
     Answer,
     Charter,
@@ -20,13 +21,16 @@ KEYS = tuple(keccak(b"simulated node" + word(index)) for index in range(6))
 """A walk has the first four. The fifth member is invited and never answers; the sixth is a stranger."""
 ADDRESSES = tuple(map(address_of, KEYS))
 CONTRACT = keccak(b"demo")[-20:]
+BASIS = canonical_json(
+    {"target": {"lags": [1], "name": "riders"}, "channels": [{"channels": ["weekend", "rain"]}]}
+)
 TIME = 1_749_990_000
 PROPOSAL = StudyProposal(
     federation=Federation(31337, b"\x01" * 20),
     name="stations",
     purpose="To forecast the riders at four stations.",
     task="forecast",
-    settings='{"name":"stations"}',
+    settings='{"columns":["rain"],"flags":["weekend"],"min_series":1,"target":"riders"}',
     planned=keccak(b"planned"),
     invited=ADDRESSES[:5],
     least=3,
@@ -60,7 +64,7 @@ class StudyWalk(Walk):
 
     def __init__(self, charter=None, config=None, owner=CONTRACT):
         self.charter = charter or charter_of()
-        config = config or replace(make_config(), name=PROPOSAL.name, rules=7)
+        config = config or replace(make_config(), name=PROPOSAL.name, basis=BASIS, rules=7)
         super().__init__(replace(config, charter=self.charter.hash()), owner=owner)
 
     def history(self):

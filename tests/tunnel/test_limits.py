@@ -12,6 +12,7 @@ from websockets.exceptions import ConnectionClosed
 
 from ledgerfed.network import arrivals, front
 from ledgerfed.network.arrivals import Allowance, source_of
+from ledgerfed.network.peer import pass_digest
 from ledgerfed.tunnel.address import CHAIN, DOOR
 from ledgerfed.tunnel.admission import Refusal
 from ledgerfed.tunnel.carrying import MAX_FRAME_BYTES, hang_up
@@ -136,5 +137,19 @@ def test_admitted_connections_are_limited(port, monkeypatch, limit):
         echoed(port.url, credential, service)
     assert raised.value.cause is Cause.TOO_MANY
     assert limit == "MAX_CONNECTIONS" or echoed(port.url, member(2).key) == b"hello"
+    for outer in held:
+        in_loop(hang_up(outer))
+
+
+@pytest.mark.threat("G4")
+def test_further_tls_keys_give_a_member_no_further_connections(port, monkeypatch):
+    monkeypatch.setattr(front, "MAX_OF_MEMBER", 2)
+    further = member(9).key
+    further.vouched = further.public + member(1).signer.sign_digest(pass_digest(further.public))
+    held = [in_loop(dial(Target(port.place, CHAIN), key)) for key in (member(1).key, further)]
+    with pytest.raises(DialError) as raised:
+        echoed(port.url, further)
+    assert raised.value.cause is Cause.TOO_MANY
+    assert echoed(port.url, member(2).key) == b"hello"
     for outer in held:
         in_loop(hang_up(outer))

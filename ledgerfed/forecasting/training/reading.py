@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import compress
 from types import MappingProxyType
 from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, shown_url
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.observed import observed_in
 from ledgerfed.forecasting.training.local import Reading, prepare, until, windows
@@ -22,6 +23,7 @@ from ledgerfed.forecasting.training.modalities import (
     with_modalities,
 )
 from ledgerfed.modalities.encoder import Work
+from ledgerfed.modalities.withdrawn import Withdrawn
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series import Panel
 from ledgerfed.tables.dataframe import Columns
@@ -40,9 +42,10 @@ def read_rows(
 ) -> MemberRows:
     """Return a member's present rows with the features of its modalities, whose `places` are given by name.
 
-    A member may lack a modality of the basis. It raises what `read_member` and `with_modalities` raise.
+    A member may lack a modality of the basis, and series that it has withdrawn are left out. It raises what
+    `read_member` and `with_modalities` raise.
     """
-    found = read_member(source, basis)
+    found = _without(read_member(source, basis), work.withdrawn(), source)
     if not basis.encodings and not places:
         return found
     used = [encoding.name for encoding in basis.encodings]
@@ -57,6 +60,17 @@ def read_rows(
     unknown = [name for name in places if name not in used]
     notes += (f"not used: the modality {name!r}, which the federation does not have" for name in unknown)
     return replace(found, panels=added.panels, notes=(*found.notes, *notes, *added.notes))
+
+
+def _without(found: MemberRows, withdrawn: Withdrawn, source: Source) -> MemberRows:
+    """Return the series that are not withdrawn; InvalidValueError: none is left."""
+    if not (gone := {*compress(found.table, withdrawn.among(found.table))}):
+        return found
+    if not (panels := tuple(panel for panel in found.panels if panel.name not in gone)):
+        raise InvalidValueError(f"all series of {shown_url(source.place)} are withdrawn; name another table")
+    table = {name: rows for name, rows in found.table.items() if name not in gone}
+    note = f"left out {len(gone)} of {len(found.table)} series, which this site has withdrawn"
+    return replace(found, panels=panels, table=table, notes=(*found.notes, note))
 
 
 def survey_with(

@@ -41,6 +41,7 @@ from ledgerfed.protocol.charter import (
     require_study_name,
     study_digest,
 )
+from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, known_place
@@ -89,7 +90,8 @@ class Offer:
 class Contribution:
     """What a site brings to a study; the fields are those of a `Partner`.
 
-    Its approval holds for a study of at `least` so many members.
+    Its approval holds for a study of at `least` so many members. It accepts that the difference from an
+    earlier study shows the figures of the members named in `expose`, and of those that it has named before.
     """
 
     source: Source
@@ -99,6 +101,7 @@ class Contribution:
     other_size: bool = False
     task: str | None = None
     least: int = FEWEST_IN_STUDY
+    expose: Sequence[str] = ()
 
 
 def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
@@ -191,16 +194,16 @@ def require_approvable(home: Path, name: str) -> bool:
 def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) -> StudyRecord:
     """Check a site's files against a proposal, keep where they are, and sign its approval.
 
-    A member of a study that has started signs nothing, and only corrects where its files are.
+    A member of a study that has started only corrects where its files are, and signs whom it exposes.
     Raises:
         ConflictError: the study takes no approval, or none of this member; or the site's policy refuses it.
         LedgerFedError: the files or options do not fit the study; nothing is signed.
     """
     book = StudyBook(home)
-    _, signer = _member_of(book.home)
+    file, signer = _member_of(book.home)
     record = _named(book, name)
     _require_open(record, signer.address)
-    proposal, folder = record.proposal, record.folder
+    proposal, folder, exposed = record.proposal, record.folder, _exposed(file, brought.expose)
     _require_least(brought.least, len(proposal.invited))
     require_allowed(book.home, name, Outline.proposed(proposal), len(proposal.invited))
     require_named(proposal.task, brought.task)
@@ -234,24 +237,34 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     is_signed = _is_approved(record, signer.address, None if needs_vote else stake, least)
     with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
         remember(folder, startup)
-        if not is_signed:
+        newest = record.newest(signer.address)
+        before = newest.answer.exposes if newest and newest.answer.stance is Stance.APPROVE else ()
+        if is_signed and newest is not None:  # any other would take a member out of a study that has started
+            stake, least = newest.answer.stake, newest.answer.least
+        else:
             _tell_stake(stake, settings, tell)
-            approval = _signed(signer, record, Stance.APPROVE, stake=stake, least=least)
+        if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
+            approval = _signed(signer, record, Stance.APPROVE, stake=stake, least=least, exposes=exposes)
             book.add_answer(record, approval)
     return book.record_in(folder)
 
 
-def answer_study(home: Path, name: str, stance: Stance, reason: str = "") -> StudyRecord:
+def answer_study(
+    home: Path, name: str, stance: Stance, reason: str = "", expose: Sequence[str] = ()
+) -> StudyRecord:
     """Sign that this member declines a study, leaves it, or votes to close it; again, nothing changes.
 
-    Declining a study that has started is leaving it, and the other way round.
+    Declining a study that has started is leaving it, and the other way round. A member that names itself in
+    `expose` allows that the difference from an earlier study shows its figures.
     Raises:
         ConflictError: the member has no part in the study, or closes another's proposal.
     """
     book = StudyBook(home)
-    _, signer = _member_of(book.home)
-    record, me = _named(book, name), signer.address
+    file, signer = _member_of(book.home)
+    record, me, exposes = _named(book, name), signer.address, _exposed(file, expose)
     _require_invited(record, me)
+    if {*exposes} - {me}:
+        raise InvalidValueError(f"a site that takes no part can only --expose itself, got {', '.join(expose)}")
     if stance is Stance.APPROVE:
         raise InvalidValueError("an approval needs the site's files; call `approve_study`")
     if stance is not Stance.CLOSE:
@@ -263,8 +276,10 @@ def answer_study(home: Path, name: str, stance: Stance, reason: str = "") -> Stu
     elif record.start is None:
         stance = Stance.DECLINE  # a withdrawal, which nobody can take for a vote on a study that has started
     is_said = me in record.closers if stance is Stance.CLOSE else record.stance_of(me) is stance
-    if not is_said:
-        book.add_answer(record, _signed(signer, record, stance, reason=" ".join(reason.split())))
+    newest = record.newest(me)
+    if not is_said or (exposes and newest is not None and not newest.answer.exposes):
+        said = " ".join(reason.split()) or (newest.answer.reason if is_said and newest else "")
+        book.add_answer(record, _signed(signer, record, stance, reason=said, exposes=exposes))
     return book.record_in(record.folder)
 
 
@@ -331,14 +346,24 @@ def _is_approved(record: StudyRecord, member: bytes, stake: Stake | None, least:
     return True
 
 
-def _invited(file: FederationFile, proposer: bytes, names: Sequence[str]) -> tuple[bytes, ...]:
-    """Return the addresses of the proposer and of these members, or all, in the consortium's order."""
+def _addresses(file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of these members, in the consortium's order; NotFoundError: one is none."""
     places = file.places
     for name in names:
         if name not in places:
             raise NotFoundError(f"no member is called {name!r:.80}; the members are {', '.join(places)}")
-    chosen = [file.addresses[index] for name, index in places.items() if not names or name in names]
-    others = [address for address in chosen if address != proposer]
+    return tuple(file.addresses[index] for name, index in places.items() if name in names)
+
+
+def _exposed(file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of members by their names; one that has left the consortium has only that."""
+    former = (from_hex("--expose", name, 20) for name in names if name.startswith("0x"))
+    return *_addresses(file, [name for name in names if not name.startswith("0x")]), *former
+
+
+def _invited(file: FederationFile, proposer: bytes, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of the proposer and of these members, or all, in the consortium's order."""
+    others = [address for address in _addresses(file, names or [*file.places]) if address != proposer]
     if not others:
         raise InvalidValueError("a study needs a partner; invite another member than yourself")
     return proposer, *others
@@ -395,6 +420,7 @@ def _signed(
     reason: str = "",
     stake: Stake | None = None,
     least: int = FEWEST_IN_STUDY,
+    exposes: tuple[bytes, ...] = (),
 ) -> SignedAnswer:
     earlier = [one.answer.number for one in record.answers if one.answer.author == signer.address]
     answer = Answer(
@@ -406,5 +432,6 @@ def _signed(
         reason=reason,
         least=least,
         stake=stake,
+        exposes=exposes,
     )
     return SignedAnswer(answer, signer.sign_digest(study_digest(record.proposal.federation, answer)))

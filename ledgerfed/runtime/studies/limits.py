@@ -4,6 +4,8 @@ Rules:
 - the limits are the site's policy as it is now. `membership.studies.departures` keeps the signed ones;
 - a study that breaks one gets no updates and no scores, and gets them again once it breaks none. The site
   stays a member, since only its operator can leave. A damaged policy counts as broken;
+- before its first sum, a study also waits until every site that it would expose is provided for
+  (`runtime.studies.exposure`). It gets nothing while its task would use a patient who has withdrawn;
 - patients are recorded when the node starts, and when a table has changed. A directory without studies and
   without a policy records none.
 """
@@ -28,7 +30,9 @@ from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.inputs import file_stamp
 from ledgerfed.runtime.storage.patient_record import read_patients, record_path, record_paths, record_patients
+from ledgerfed.runtime.studies.exposure import Exposure, Exposures
 from ledgerfed.runtime.studies.overlap import overlap_of, site_studies
+from ledgerfed.runtime.studies.site_view import withdrawn_among
 from ledgerfed.runtime.task import task_for
 from ledgerfed.store.study_folders import STUDIES, is_study
 
@@ -46,28 +50,36 @@ class SiteLimits:
         self._site, self._address, self._book = site, address, StudyBook(site.home)
         self._home, self._policy_path = self._book.home, policy_path(site.home)
         self._policy: tuple[object, Policy] = None, Policy()
-        self._is_study = is_study(site.home)
+        self._is_study, self._is_plug_in = is_study(site.home), config.plug_in is not None
+        self._is_changing = False
         self._stamps: object = None
         self._due = 0.0
         self._count: int | None = None
         self._patients: Patients | None = None
         self._failure: str | None = None
         self._epsilon: tuple[object, Decimal | None] = None, None
+        self._exposures = Exposures(self._home)
+        self._found: tuple[object, list[Exposure]] = None, []
+        self._gone: tuple[object, list[str]] = None, []
         if self._is_watched(config):  # before a task fixes its rows
             self._record(config, self._study())
 
-    def __call__(self, config: FederationConfig, members: tuple[bytes, ...]) -> str | None:
-        """Return why the study with these rules and members gets no data now; None if it does."""
+    def __call__(self, config: FederationConfig, members: tuple[bytes, ...], has_begun: bool) -> str | None:
+        """Return why the study with these rules and members gets no data now; None if it does.
+
+        It `has_begun` once a round is certified.
+        """
         if not self._is_watched(config):
             return None
         try:
             record = self._study()
             self._record(config, record)
             objections = [*self._objections(config, members, record)]
+            others = [*self._withdrawn(), *map(str, () if has_begun else self._exposed(record))]
         except LedgerFedError as error:
             return f"this site sends nothing until its limits can be checked: {error}"
         if not objections:
-            return None
+            return f"this site sends nothing, since {'; and '.join(others)}" if others else None
         return (
             f"this site sends nothing, since the study breaks its limits: {'; '.join(objections)}. Leave the "
             f"study, or change {self._policy_path}"
@@ -90,6 +102,24 @@ class SiteLimits:
         if self._failure is not None and (has_budget or (policy.min_patients and self._count is None)):
             raise ConfigurationError(self._failure)
         yield from policy.own_objections(self._count, self._joint(outline, record) if has_budget else None)
+
+    def _exposed(self, record: StudyRecord | None) -> list[Exposure]:
+        if record is not None and (seen := [*self._book.read().values()]) != self._found[0]:
+            self._found = seen, self._exposures.of(record)
+        return self._found[1]
+
+    def _withdrawn(self) -> list[str]:
+        """Return why a plug-in must not use the present files; built-in tasks leave the withdrawn out."""
+        from ledgerfed.runtime.storage.withdrawal_record import FILE
+
+        stamp = file_stamp(self._home / FILE)
+        if not self._is_plug_in or stamp is None or self._patients is None:
+            return []
+        if self._is_changing or self._failure is not None:
+            return ["its table has yet to be searched for withdrawn patients"]
+        if (stamp, self._patients) != self._gone[0]:
+            self._gone = (stamp, self._patients), [*withdrawn_among(self._home, self._patients)]
+        return self._gone[1]
 
     def _read_policy(self) -> Policy:
         stamp = os.path.lexists(self._policy_path), file_stamp(self._policy_path)
@@ -118,6 +148,7 @@ class SiteLimits:
         stamps = [[file_stamp(file) for file in files_of(place)] for place in places]
         ages = (abs(time.time() - stamp[0] / 1e9) for files in stamps for stamp in files if stamp)
         has_changed = stamps != self._stamps and all(age >= SETTLED_SECONDS for age in ages)
+        self._is_changing = stamps != self._stamps and not has_changed and now < self._due
         if not has_changed and now < self._due:
             return
         self._stamps, self._due = stamps, now + SERVER_SECONDS if [] in stamps else float("inf")
@@ -137,4 +168,5 @@ class SiteLimits:
             return
         patients = task.patients(site, config)
         record_patients(path, name=config.name, outline=outline, patients=patients, source=site.source)
-        self._count, self._patients = patients.count, None if outline.epsilon is None else patients
+        is_needed = outline.epsilon is not None or self._is_plug_in
+        self._count, self._patients = patients.count, patients if is_needed else None

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Final, Protocol
 
@@ -22,15 +22,17 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.membership.studies.policy import Policy, policy_path, read_policy
-from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage import member_record
-from ledgerfed.runtime.storage.directory import founded, remembered, require_founded
+from ledgerfed.runtime.storage.directory import founded, own_signer, remembered, require_founded
 from ledgerfed.runtime.storage.patient_record import record_path, record_patients
+from ledgerfed.runtime.studies.condition import study_condition
 from ledgerfed.runtime.studies.disclosing import may_load
+from ledgerfed.runtime.studies.exposure import Exposure, Exposures
 from ledgerfed.runtime.studies.overlap import Overlap, SiteStudy, Standing, overlap_of, site_studies
 from ledgerfed.runtime.task import task_for
 from ledgerfed.store.lock import locked
@@ -65,21 +67,28 @@ class Brought(Protocol):
 class SiteView:
     """The `overlap` of a study with the site's others, and the site's `objections` to it.
 
-    Its approval would hold for a study of at `least` so many members.
+    Its approval would hold for a study of at `least` so many members. The study gets no data while it has
+    `exposures`; `if_declined` are those that this site's absence would add.
     """
 
     overlap: Overlap
     objections: tuple[str, ...]
     least: int
+    exposures: tuple[Exposure, ...] = ()
+    if_declined: tuple[Exposure, ...] = ()
 
     def lines(self) -> list[str]:
         """Return it in words."""
         against = ["This site refuses it:", *(f"  {line}" for line in self.objections)]
-        return [*self.overlap.lines(), *(against if self.objections else ())]
+        waits = ["As the answers stand, no node sends anything:", *(f"  {one}" for one in self.exposures)]
+        absent = ["If this site declines, the others wait:", *(f"  {one}" for one in self.if_declined)]
+        parts = (against, self.objections), (waits, self.exposures), (absent, self.if_declined)
+        return [*self.overlap.lines(), *(line for lines, found in parts if found for line in lines)]
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
-        return {"overlap": self.overlap.document(), "objections": [*self.objections], "least": self.least}
+        found = {"overlap": self.overlap.document(), "objections": [*self.objections], "least": self.least}
+        return found | {key: [*map(asdict, getattr(self, key))] for key in ("exposures", "if_declined")}
 
 
 def site_view(home: Path, name: str, brought: Brought | None, tell: Reporter) -> SiteView:
@@ -101,7 +110,20 @@ def site_view(home: Path, name: str, brought: Brought | None, tell: Reporter) ->
     if record.start is not None:
         members = len(record.founders) - len(record.leavers)
         view = replace(view, objections=tuple(policy.objections(outline, members)))
-    return replace(view, objections=(*damage, *view.objections))
+    exposures, me = Exposures(book.home), own_signer(book.home).address
+    has_rounds = record.start is not None and study_condition(record.folder).certified > 0
+    now = () if has_rounds or record.stage in (Stage.CLOSED, Stage.WITHDRAWN) else exposures.of(record)
+    absent = exposures.of(record, without=me) if record.waits_for(me) else ()
+    return replace(
+        view,
+        objections=(*damage, *view.objections),
+        exposures=tuple(now),
+        if_declined=tuple(one for one in absent if (one.earlier, one.site) not in {*map(_pair, now)}),
+    )
+
+
+def _pair(exposure: Exposure) -> tuple[str, str]:
+    return exposure.earlier, exposure.site
 
 
 def present_patients(study: SiteStudy, tell: Reporter) -> Patients | None:
@@ -119,6 +141,17 @@ def present_patients(study: SiteStudy, tell: Reporter) -> Patients | None:
     return None if task.has_fixed_rows(site) else task.patients(site, config)
 
 
+def withdrawn_among(home: Path, patients: Patients) -> Iterator[str]:
+    """Yield an objection if a task would use patients who have withdrawn; the built-in ones leave them out."""
+    from ledgerfed.runtime.storage.withdrawal_record import read_record  # not at a node's start
+
+    if gone := int(read_record(home).withdrawn.among(patients.names).sum()):
+        yield (
+            f"{gone:,} of these patients {'has' if gone == 1 else 'have'} withdrawn, and the task cannot "
+            "leave them out by itself; delete their rows from the table"
+        )
+
+
 def require_allowed(home: Path, name: str, outline: Outline, members: int) -> None:
     """Raise ConflictError if a study breaks the site's policy; ConfigurationError if that is damaged."""
     _refuse(home, name, [*read_policy(home).objections(outline, members)])
@@ -128,18 +161,23 @@ def require_allowed(home: Path, name: str, outline: Outline, members: int) -> No
 def admitted(
     proposal: StudyProposal, config: FederationConfig, site: Site, *, has_started: bool = False
 ) -> Iterator[None]:
-    """Record the patients that a site brings; its approval is signed within the `with` statement.
+    """Record the patients that a site brings, and let the task fix them; its
+    approval is signed within the `with` statement.
 
     Raises:
         ConflictError: the study or the data are against the site's policy, or a patient has withdrawn.
         ConfigurationError: the policy is damaged.
     """
-    outline, patients = Outline.of(config), task_for(config).patients(site, config)
+    task = task_for(config)
+    outline, patients = Outline.of(config), task.patients(site, config)
     home = consortium_home(site.home)
     path = record_path(home, proposal)
     with locked(home / LOCK):
         view = _view(home, proposal, read_policy(home), outline, patients, site.source, site.tell)
         _refuse(home, proposal.name, view.objections)
+        if has_started and path.exists() and task.has_fixed_rows(site):
+            yield
+            return
         is_first = not path.exists()
         record_patients(
             path,
@@ -150,6 +188,8 @@ def admitted(
             anew=not has_started,
         )
         try:
+            if not has_started:
+                task.approve(site, config)
             yield
         except BaseException:
             if is_first:  # a record without a study would count for good
@@ -173,13 +213,7 @@ def _view(
     objections = [*policy.objections(outline, len(proposal.invited))]
     if patients is not _NOT_GIVEN:
         objections += policy.own_objections(patients.count, overlap.joint_epsilon)
-    from ledgerfed.runtime.storage.withdrawal_record import read_record  # not at a node's start
-
-    if gone := int(read_record(home).withdrawn.among(patients.names).sum()):
-        objections.append(
-            f"{gone:,} of these patients {'has' if gone == 1 else 'have'} withdrawn, and the task cannot "
-            "leave them out by itself; delete their rows from the table"
-        )
+    objections += withdrawn_among(home, patients)
     return SiteView(overlap=overlap, objections=tuple(objections), least=policy.least_members)
 
 

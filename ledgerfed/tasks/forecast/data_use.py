@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from itertools import compress
+
 from ledgerfed.exchange import Basis
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, modality_reads
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.site import Site
-from ledgerfed.tables.member import read_member
-from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
+from ledgerfed.runtime.storage.withdrawal_record import read_record
+from ledgerfed.tables.member import read_member, table_channels
 
 
 def data_use(config: FederationConfig) -> DataUse:
@@ -28,17 +30,17 @@ def data_use(config: FederationConfig) -> DataUse:
 
 def reads(basis: Basis) -> tuple[Read, ...]:
     """Return the columns of the member's table, and the modalities, that a basis names."""
-    apart = {PUBLIC_HOLIDAY.modality, *(encoding.name for encoding in basis.encodings)}
-    columns = (name for term in basis.channels if term.modality not in apart for name in term.channels)
+    columns = (name for _, name in table_channels(basis))
     table = Read("a table of series, with its times", tuple(dict.fromkeys([basis.target, *columns])))
     return table, *modality_reads(basis.encodings)
 
 
 def patients(site: Site, basis: Basis) -> Patients:
-    """Return the member's series, each of which may be a patient; raises as `read_member`."""
+    """Return the member's series, each of which may be a patient, but the withdrawn; raises as `read_member`."""
     from ledgerfed.tasks.table_patients import named_patients
 
     rows = read_member(site.source, basis)
     if rows.series is None and len(rows.table) == 1:
         return Patients(known_by=KnownBy.NOTHING, how="the table is one series, and names nobody")
-    return named_patients(KnownBy.SERIES, "the names of the series", [*rows.table])
+    kept = compress(rows.table, ~read_record(site.home).withdrawn.among(rows.table))
+    return named_patients(KnownBy.SERIES, "the names of the series", [*kept])

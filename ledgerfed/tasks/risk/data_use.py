@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, modality_reads, named_in
+from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, columns_read, modality_reads
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.risk.data import labelled, read_tables
@@ -32,7 +32,7 @@ def risk_in_words(basis: RiskBasis) -> str:
 def reads(basis: RiskBasis) -> tuple[Read, ...]:
     """Return the columns of the table of outcomes, and the modalities, that a basis names."""
     own = own_encoding(basis.encodings)
-    columns = basis.outcome, *(named_in(own) if own else ())
+    columns = basis.outcome, *(columns_read(own) if own else ())
     table = Read("a table of outcomes, with any ids and times", columns)
     return table, *modality_reads(one for one in basis.encodings if one is not own)
 

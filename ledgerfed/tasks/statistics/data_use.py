@@ -16,7 +16,7 @@ def data_use(plan: AnalysisPlan) -> DataUse:
         how_often=(
             "one answer for each sum until the plan is complete, and then nothing more; a model takes a sum "
             "for each of its steps",
-            "every sum has the same rows: the node copies these columns when the study starts, and later "
-            "changes of the table do not reach it",
+            "every sum has the same rows: the approval copies these columns, and later changes of the table "
+            "do not reach the study. A patient who is withdrawn before it starts is dropped",
         ),
     )

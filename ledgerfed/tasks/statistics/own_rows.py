@@ -1,11 +1,16 @@
 """A member's rows on its node: its table, and the snapshot from which it answers every sum of the plan.
 
-Two sums over rows that differ would show the difference, and a fit would not converge on them. So the node
-copies the plan's columns once, and later changes of the table do not reach the study.
+Two sums over rows that differ would show the difference, and a fit would not converge on them.
+
+Rules:
+- an approval copies the plan's columns, and later changes of the table do not reach the study. A member that
+  has joined without one copies them when its node first starts;
+- that start drops whoever has withdrawn, and the ids. What is left is the snapshot, which never changes.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +21,10 @@ from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.document import field_names
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import own_signer, require_founded
+from ledgerfed.runtime.storage.withdrawal_record import LOCK, read_record
 from ledgerfed.runtime.summing import SummingTask
+from ledgerfed.store.lock import locked
+from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.statistics.own_levels import single_level_notes
 from ledgerfed.tasks.statistics.plan_file import require_known
@@ -25,6 +33,7 @@ from ledgerfed.tasks.statistics.site_file import read_rows
 
 FOLDER: Final = "statistics"
 SNAPSHOT: Final = f"{FOLDER}/rows.npz"
+APPROVED: Final = f"{FOLDER}/approved.npz"
 _OF_CLIENT: Final = ("options", "size")
 _OF_SOURCE: Final = ("place", "query", "sheet")
 
@@ -49,10 +58,15 @@ def table_rows(site: Site, plan: AnalysisPlan) -> Rows:
     """
     if not site.source.place:
         raise ConfigurationError("this member's rows are part of the study; name your table")
-    rows = read_rows(site.source, plan)
+    rows = _present(site, plan)
     for note in (*rows.notes, *single_level_notes(plan, rows)):
         site.tell.once("table", note)
     return rows
+
+
+def freeze_rows(site: Site, plan: AnalysisPlan) -> None:
+    """Copy the rows that the member approves, in place of those of an earlier approval."""
+    _save(table_rows(site, plan), site.home / APPROVED)
 
 
 def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
@@ -63,15 +77,32 @@ def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
     """
     path = site.home / SNAPSHOT
     if not path.exists():
-        rows = table_rows(site, plan)
-        _require_size(site, rows)
-        path.parent.mkdir(mode=0o700, exist_ok=True)
-        rows.save(path, b"")
-        return rows
+        _take_snapshot(site, plan)
     rows, _ = Rows.load(path)
     if (difference := _difference(site, plan, rows)) is not None:
         site.tell.once("note", f"{difference}. {_kept(path)}")
     return rows
+
+
+def _take_snapshot(site: Site, plan: AnalysisPlan) -> None:
+    approved = site.home / APPROVED
+    rows = Rows.load(approved)[0] if approved.exists() else table_rows(site, plan)
+    _require_size(site, rows)
+    with locked(consortium_home(site.home) / LOCK):  # a withdrawal comes before the snapshot, or finds it
+        kept = rows.without(read_record(site.home).withdrawn)
+        _save(replace(kept, ids=()), site.home / SNAPSHOT)
+        approved.unlink(missing_ok=True)
+    for note in kept.notes[len(rows.notes) :]:
+        site.tell.once("table", note)
+
+
+def _present(site: Site, plan: AnalysisPlan) -> Rows:
+    return read_rows(site.source, plan).without(read_record(site.home).withdrawn)
+
+
+def _save(rows: Rows, path: Path) -> None:
+    path.parent.mkdir(mode=0o700, exist_ok=True)
+    rows.save(path, b"")
 
 
 def _require_size(site: Site, rows: Rows) -> None:
@@ -87,10 +118,10 @@ def _require_size(site: Site, rows: Rows) -> None:
 
 def _difference(site: Site, plan: AnalysisPlan, kept: Rows) -> str | None:
     try:
-        now = read_rows(site.source, plan)
+        now = _present(site, plan)
     except LedgerFedError as error:
         return f"your table cannot be used now: {error}"
-    return None if now.digest == kept.digest else "your table has changed since this node first read it"
+    return None if now.digest == kept.digest else "your table has changed since its rows were copied"
 
 
 def _kept(path: Path) -> str:

@@ -11,6 +11,7 @@ import json
 import zipfile
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from itertools import compress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,9 +20,10 @@ from numpy.typing import NDArray
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
-from ledgerfed.modalities.labels import listed
+from ledgerfed.modalities.labels import counted, listed
 from ledgerfed.modalities.other_names import similar_name
 from ledgerfed.modalities.source import find_name
+from ledgerfed.modalities.withdrawn import Withdrawn
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Variable
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
@@ -37,16 +39,18 @@ class Rows:
     """The `values` float64 [n] of each variable: its number, or the index of its level; NaN if missing.
 
     `notes` say how cells were read. They hold the site's own values and counts, so they stay at the site.
+    `ids` has each row's id in hex as `short_hash` gives it, or none at all; a snapshot has none.
     """
 
     values: Mapping[str, Floats]
     notes: tuple[str, ...] = ()
+    ids: tuple[str, ...] = ()
 
     def __len__(self) -> int:
         return len(next(iter(self.values.values())))
 
     def __getitem__(self, chosen: NDArray[np.bool_] | NDArray[np.integer[Any]]) -> Rows:
-        """Return some of the rows, without notes."""
+        """Return some of the rows, without notes and ids."""
         return Rows({name: values[chosen] for name, values in self.values.items()})
 
     @property
@@ -57,6 +61,14 @@ class Rows:
         table[np.isnan(table)] = np.inf  # a NaN has many bit patterns, and no value is infinite
         return hashlib.sha256(json.dumps(names).encode() + table[:, np.lexsort(table)].tobytes()).digest()
 
+    def without(self, withdrawn: Withdrawn) -> Rows:
+        """Return the rows of those who are not withdrawn, with a note on the others."""
+        marks = (withdrawn.mark_of_hash(bytes.fromhex(one)) for one in self.ids if withdrawn.marks)
+        if not (gone := np.array([mark in withdrawn.marks for mark in marks], np.bool_)).any():
+            return self
+        note = f"left out {counted(int(gone.sum()), 'row')} of withdrawn patients"
+        return Rows(self[~gone].values, (*self.notes, note), tuple(compress(self.ids, ~gone)))
+
     def complete(self, names: Iterable[str]) -> dict[str, Floats]:
         """Return these columns in the rows that have a value in all of them."""
         columns = {name: self.values[name] for name in names}
@@ -65,7 +77,8 @@ class Rows:
 
     def save(self, path: Path, secret: bytes) -> None:
         """Write the rows and the secret of their flags in one step, to a file that only its owner reads."""
-        about = json.dumps({"names": [*self.values], "notes": self.notes, "secret": secret.hex()})
+        ids = {"ids": self.ids} if self.ids else {}
+        about = json.dumps({"names": [*self.values], "notes": self.notes, "secret": secret.hex(), **ids})
         file = io.BytesIO()  # names come from the plan, so none becomes the name of an entry
         np.savez(file, about=np.frombuffer(about.encode(), np.uint8), values=[*self.values.values()])
         write_whole(path, file.getvalue(), private=True)
@@ -77,7 +90,7 @@ class Rows:
             with path.open("rb") as file, np.load(file, allow_pickle=False) as stored:
                 about = json.loads(stored["about"].tobytes())
                 values = dict(zip(about["names"], stored["values"], strict=True))
-            return cls(values, tuple(about["notes"])), bytes.fromhex(about["secret"])
+            return cls(values, tuple(about["notes"]), tuple(about.get("ids", ()))), bytes.fromhex(about["secret"])
         except (OSError, ValueError, KeyError, TypeError, EOFError, zipfile.BadZipFile) as error:
             raise StoreError(
                 f"{path} cannot be read as this member's rows ({error}); restore it from a backup"

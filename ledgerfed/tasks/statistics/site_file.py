@@ -14,8 +14,12 @@ from typing import Final
 
 from ledgerfed.files import read_toml
 from ledgerfed.modalities.column_settings import ColumnSettings, column_settings, with_settings
+from ledgerfed.modalities.labels import label
+from ledgerfed.modalities.patient_list import id_column
 from ledgerfed.modalities.patient_table import ID_HEADINGS
+from ledgerfed.modalities.same_ids import plain
 from ledgerfed.modalities.source import find_name, open_source, source_of
+from ledgerfed.modalities.withdrawn import short_hash
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.tables.read import read_table, settings_beside
 from ledgerfed.tables.source import Source
@@ -47,7 +51,10 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
     opened = open_source(_SECTION, with_settings(opened, settings, whose), [_SECTION], time_col="")
     rows = rows_of(opened.frame, plan, place=opened.origin, doubts=opened.doubts)
     notes = (note for note in opened.notes if note not in unused_notes)
-    return replace(rows, notes=(*unused, *notes, *_summaries(table), *rows.notes))
+    heading = id_column(table, id_headings(source))
+    cells = () if heading is None else table.columns[heading].cells
+    ids = tuple(short_hash(plain(label(cell)).encode()).hex() for cell in cells)
+    return replace(rows, notes=(*unused, *notes, *_summaries(table), *rows.notes), ids=ids)
 
 
 def id_headings(source: Source) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import compress
 from pathlib import Path
 from typing import Final
 
@@ -27,6 +28,7 @@ from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site, founders_site
 from ledgerfed.runtime.storage.directory import founded
+from ledgerfed.runtime.storage.withdrawal_record import read_record
 from ledgerfed.runtime.summing import SummingTask
 from ledgerfed.runtime.task import refuse_options
 from ledgerfed.tasks.statistics import init
@@ -34,8 +36,10 @@ from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.data_use import data_use
 from ledgerfed.tasks.statistics.member import StatisticsMember
 from ledgerfed.tasks.statistics.own_rows import (
+    APPROVED,
     FOLDER,
     SNAPSHOT,
+    freeze_rows,
     require_only_table,
     snapshot_rows,
     table_rows,
@@ -148,10 +152,15 @@ class MultiCentreStatistics(SummingTask):
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         del config
-        return table_patients(site.source, id_headings(site.source))
+        found = table_patients(site.source, id_headings(site.source))
+        kept = compress(found.names, ~read_record(site.home).withdrawn.among(found.names))
+        return replace(found, names=frozenset(kept))
+
+    def approve(self, site: Site, config: FederationConfig) -> None:
+        freeze_rows(site, read_plan(config.basis))
 
     def has_fixed_rows(self, site: Site) -> bool:
-        return (site.home / SNAPSHOT).exists()
+        return any((site.home / name).exists() for name in (APPROVED, SNAPSHOT))
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         super().check_again(site, config)
@@ -170,7 +179,7 @@ class MultiCentreStatistics(SummingTask):
         return SiteAnswers(plan, snapshot_rows(site, plan), b"")
 
     def describe_files(self, names: Sequence[str]) -> Iterable[str]:
-        snapshot = ["the snapshot of the member's rows"] if SNAPSHOT in names else []
+        snapshot = ["the snapshot of the member's rows"] if {APPROVED, SNAPSHOT} & {*names} else []
         return (*snapshot, *super().describe_files(names))
 
     def require_movable(self, config: FederationConfig) -> None:
