@@ -4,8 +4,7 @@
 
 A case has 1 to 39 covariates among four sites: normal and unscaled, log-normal, binary with an odds ratio of
 15, and rare with 8 to 24 rows. Ranges are tight or three times too wide. Poisson means are 0.2 to 300, some
-overdispersed; some Cox times have only eight values. `min_cell` is 1, so that rare levels are fitted.
-Exit 1 if a fit that is `done` is further from
+overdispersed; some Cox times have only eight values. Exit 1 if a fit that is `done` is further from
 statsmodels than 0.01 standard errors, or 1 % in a standard error.
 """
 
@@ -61,7 +60,7 @@ class Case:
             else {"kind": "glm", "family": self.family}
         )
         columns = {name: self._entry(self.frame[name]) for name in self.frame.columns.drop("site")}
-        return make_plan([{"name": "fit", "formula": formula, **keys}], columns, min_cell=1)
+        return make_plan([{"name": "fit", "formula": formula, **keys}], columns)
 
     def _entry(self, values: pd.Series) -> dict[str, Any]:
         if values.isin([0, 1]).all() and (values.name != "y" or self.family == "binomial"):

@@ -101,7 +101,7 @@ class Trial:
 
     def of_fit(self, opened: Opened) -> Iterator[Numbers]:
         """Yield the numbers of a step of the fit."""
-        if opened.ask.step == "products":
+        if opened.ask.step == "first":
             v = np.column_stack([self.z, self.patients.y])
             i, j = np.triu_indices(v.shape[1])
             yield v[:, i] * v[:, j], opened.totals[0]
@@ -109,15 +109,13 @@ class Trial:
             yield from zip(self.derivatives(opened.reals), opened.totals, strict=False)
 
     def of_table_one(self) -> Iterator[Numbers]:
-        """Yield the counts and moments of each column that is shown."""
-        _, opened = self.run.opened(TABLE_ONE)
+        """Yield the counts and moments of each column."""
+        [opened] = self.run.opened(TABLE_ONE)
         totals, groups = iter(opened.totals[1:]), np.eye(2)[self.patients.y]
         for column in self.run.tables[TABLE_ONE]["columns"]:
-            if column["withheld"]:
-                continue
             above = self.patients[column["name"]].to_numpy() + CUT
             bins = np.minimum(above * HISTOGRAM_BINS // (2 * CUT), HISTOGRAM_BINS - 1).astype(int)
-            cells = np.eye(max(column["cell_of"]) + 2)[np.array(column["cell_of"])[bins]]
+            cells = np.eye(HISTOGRAM_BINS + 1)[bins]
             yield (groups[:, :, None] * cells[:, None]).reshape(len(above), -1), next(totals)
             yield from ((groups * above[:, None] ** power, next(totals)) for power in (1, 2))
 
@@ -170,15 +168,6 @@ class Trial:
         )
         ratios = np.log(usual / opened)
         return ratios - np.median(ratios)
-
-    def member_of_the_most_influential(self) -> float:
-        """Return the chance that the member with the largest bound on its pull has that patient."""
-        *_, opened = self.run.opened(FIT)
-        theta, *whitening = opened.reals.reshape(-1, len(COLUMNS) + 1)
-        pulls = self.derivatives(theta)[0][: self.members * STAYS] @ np.transpose(whitening)
-        bounds = np.array(self.run.tables[FIT]["pulls"])
-        is_largest = bounds == bounds.max()
-        return is_largest[np.abs(pulls).max(1).argmax() // STAYS] / is_largest.sum()
 
 
 def membership(learnt: Sequence[Trial], measured: Sequence[Trial]) -> dict[str, Floats]:

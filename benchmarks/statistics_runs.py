@@ -17,7 +17,7 @@ from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import PULL, REAL, Ask, Progress, Stake, progress_of
+from ledgerfed.protocol.totals import REAL, Ask, Progress, Stake, progress_of
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.statistics.answers import SiteAnswers
@@ -55,7 +55,7 @@ class Run:
         for before, after in pairwise(self.history):
             totals = iter(decode(before.quantities, after.sums[-1].total, largest=before.largest))
             for ask in before.asks:
-                scales = [2.0**-UNIT_BITS if one.kind in (REAL, PULL) else 1.0 for one in ask.quantities]
+                scales = [2.0**-UNIT_BITS if one.kind == REAL else 1.0 for one in ask.quantities]
                 own = zip(islice(totals, len(scales)), scales, strict=True)
                 found = Opened(ask, [np.array(values, float) * scale for values, scale in own])
                 if ask.analysis == analysis:

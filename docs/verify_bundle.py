@@ -343,7 +343,7 @@ def degree_of(committee):
 
 
 def is_unanimous(config):
-    return config.get("rules") == 7 and len(config["committee"]) in (2, 3)
+    return config.get("rules", 2) >= 7 and len(config["committee"]) in (2, 3)
 
 
 def enough(who, entitled, needed):
@@ -2177,6 +2177,8 @@ class PlanRun:
         self.tables, self.asks = [{}] if is_fixed else [*running_tables(plan)], {}
         for k in range(len(self.steps)):
             self.answer(k, None)
+        if "round_to" in plan:
+            self.asks["salt"] = {"analysis": len(self.steps)} | asked("salt", [("count", 16, 1024)])
 
     def answer(self, k, reply):
         try:
@@ -2189,6 +2191,7 @@ class PlanRun:
         """Give each running analysis its part of a sum; `declared` has votes by registry index."""
         self.sums.append({"total": total, "declared": declared})
         rest, votes = iter(total), [*map(iter, declared)]
+        self.asks.pop("salt", None)  # its total is the last, and is not read
         for k, ask in [*self.asks.items()]:
             pulls = sum(one["kind"] == "pull" for one in ask["quantities"])
             values = read_totals(ask["quantities"], rest, max(self.sizes))
@@ -2321,12 +2324,13 @@ def cuts_of(flags, bins):
 
 
 class DescribedColumn:
-    """A column of Table 1, once its flags have said which cells it has."""
+    """A column of Table 1. Each level or bin is a cell, unless there are `flags`, which say which are."""
 
     def __init__(self, variable, flags):
         self.name, self.is_numeric = variable["name"], variable["low"] is not None
         if self.is_numeric:
-            low, high, cuts = int(variable["low"]), int(variable["high"]), cuts_of(flags, 32)
+            low, high = int(variable["low"]), int(variable["high"])
+            cuts = range(33) if flags is None else cuts_of(flags, 32)
             starts, places = cuts[:-1] if len(cuts) > 2 else [], 32
             power, span = 3 if variable["skewed"] else 1, (high - low) * MILLIONTH
             self.edges = [(low + (high - low) * j**power // 32**power) * MILLIONTH for j in cuts]
@@ -2334,7 +2338,7 @@ class DescribedColumn:
             self.bound = -(-span // self.unit)
         else:
             places = len(variable["levels"])
-            starts = passing_of(flags, range(places))
+            starts = range(places) if flags is None else passing_of(flags, range(places))
         self.cells = len(starts)
         self.cell_of = [sum(start <= k for start in starts[1:]) for k in range(places) if starts]
 
@@ -2379,9 +2383,11 @@ def table_one(plan, analysis, table):
     names = group_names(plan, analysis["by"])
     variables = [codebook_entry(plan, name) for name in analysis["columns"]]
     places = [1] + [len(one["levels"]) if one["low"] is None else 63 for one in variables]
-    flags, _ = yield asked("cells", [("flag", len(names) * n, plan["min_cell"]) for n in places])
-    for name, is_raised in zip(names, flags[0], strict=True):
-        ends_if(not is_raised, "too-few", name)
+    flags = [None] * len(places)
+    if "round_to" not in plan:
+        flags, _ = yield asked("cells", [("flag", len(names) * n, plan["min_cell"]) for n in places])
+        for name, is_raised in zip(names, flags[0], strict=True):
+            ends_if(not is_raised, "too-few", name)
     columns = [*map(DescribedColumn, variables, flags[1:])]
     wanted = [column.quantities(len(names)) for column in columns]
     numbers = [number for column in columns for number in (column.cells, *column.cell_of)]
@@ -2458,8 +2464,8 @@ def shares_its_event(plan, analysis):
     )
 
 
-def survival_curves(plan, analysis, table):
-    names, bins = group_names(plan, analysis["by"]), len(analysis["edges"]) - 1
+def flagged_cuts(plan, analysis, names, bins):
+    """Return the common cuts and each group's in a plan with flags."""
     windows = windows_of(bins)
     (flags,), _ = yield asked("windows", [("flag", len(names) * len(windows), plan["min_cell"])])
     passing = [passing_of(own, windows) for own in chunks(flags, len(windows))]
@@ -2468,6 +2474,14 @@ def survival_curves(plan, analysis, table):
     common, found = cuts_of_curves(passing, bins, shares_its_event(plan, analysis))
     if [one["event"] for one in plan["curves"]].count(analysis["event"]) > 1:
         found = [common] * len(names)
+    return common, found
+
+
+def survival_curves(plan, analysis, table):
+    names, bins = group_names(plan, analysis["by"]), len(analysis["edges"]) - 1
+    common, found = range(bins + 1), [range(bins + 1)] * len(names)
+    if "round_to" not in plan:
+        common, found = yield from flagged_cuts(plan, analysis, names, bins)
     shared = [[cut for cut in common if cut <= cuts[-1]] for cuts in found]
     cells, common_cells = (sum(len(cuts) - 1 for cuts in lists) for lists in (found, shared))
     quantities = [("count", size, 1) for size in (4 * cells, common_cells, len(names), 1)]
@@ -2574,18 +2588,30 @@ class Regressed:
         self.most = max(1, -(-int(analysis["outcome"]["high"]) // 10**6))
         self.theta, self.gradient, self.inverse, self.units = [0] * self.d, None, None, None
         self.is_exact, self.dispersion, self.events, self.weight = False, FINE, None, None
+        self.has_flags = "round_to" not in plan
         table.update(family=self.family, terms=self.names, sums=0, matrices=0)
+
+    def taken(self):
+        """Return the sums since the first matrix, and how many more there may be."""
+        t = self.table["sums"] - (2 if self.has_flags else 1)
+        return t, (7 if self.has_flags else 9) - t
 
     def ask(self, step, quantities, numbers=()):
         self.table["sums"] += 1
-        self.table["matrices"] += step in ("products", "start", "matrix")
+        self.table["matrices"] += step in ("first", "products", "start", "matrix")
         return (yield asked(step, quantities, [number >> 64 for number in numbers]))
 
     def derivatives(self, step, theta, term=0):
         """Return the gradient at `theta`, and the further totals of a `matrix`."""
         ends_if(any(abs(value) >= FINE * 2**32 for value in theta), "no-convergence", self.names[term])
+        (gradient, *more), _ = yield from self.ask(
+            step, self.of_matrix()[: 3 if step == "matrix" else 1], theta
+        )
+        return [total << 64 for total in gradient], more
+
+    def of_matrix(self):
         d, r, entries = self.d, self.r, len(upper_pairs(self.d))
-        quantities = {
+        return {
             "binomial": [("real", d, r), ("real", entries, d)],
             "poisson": [
                 ("real", d, 17 * self.most * r),
@@ -2594,19 +2620,17 @@ class Regressed:
             ],
             "cox": [("real", d, 2 * r), ("real", entries, d), ("count", 1, 1)],
         }[self.family]
-        (gradient, *more), _ = yield from self.ask(step, quantities[: 3 if step == "matrix" else 1], theta)
-        return [total << 64 for total in gradient], more
 
     def invert(self, matrix):
         self.inverse, failed = swept_inverse(matrix, self.d)
         if failed is not None:
-            raise Ended("collinear" if self.table["sums"] == 2 else "no-convergence", self.names[failed])
+            raise Ended("collinear" if self.taken()[0] == 0 else "no-convergence", self.names[failed])
 
     def settle(self, theta, gradient, more):
         """Take the point of a `matrix`."""
         self.invert(fine_triangle(more[0], self.d))
         self.theta, self.gradient = theta, gradient
-        self.is_exact = self.table["sums"] > 2 and not (self.family == "poisson" and more[1][0])
+        self.is_exact = self.taken()[0] > 0 and not (self.family == "poisson" and more[1][0])
 
     def step(self):
         """Return the step, its decrement, reach, move and stride as fractions, and its term."""
@@ -2627,31 +2651,42 @@ class Regressed:
             self.units[1].append(min(unit, 2 * unit * FINE // max(1, fine_root(inflation))))
 
     def steps(self):
-        guards, d = self.analysis["guards"], self.d
-        flags = [("flag", len(guards), max(1, self.plan["min_cell"]))] if guards else []
-        values, _ = yield from self.ask("guards", [*flags, ("count", 2, 1)])
-        n, left_out = values[-1]
-        ends_if(n < 0 or left_out < 0, "inconsistent")
-        self.table.update(rows=n, left_out=left_out)
+        guards, d, is_cox = self.analysis["guards"], self.d, self.family == "cox"
+        first = self.of_matrix() if is_cox else [("real", len(upper_pairs(d + 1)), d + 1)]
+        if self.has_flags:
+            flags = [("flag", len(guards), max(1, self.plan["min_cell"]))] if guards else []
+            values, _ = yield from self.ask("guards", [*flags, ("count", 2, 1)])
+            cells, (n, left_out) = values[0] if guards else [], values[-1]
+        else:
+            size = len(guards) + len(self.analysis.get("cross_table", [])) + 2
+            counts = ("count", size, isqrt(size) + 1)
+            (*values, (*cells, n, left_out)), _ = yield from self.ask(
+                "first", [*first, counts], self.theta * is_cox
+            )
+        ends_if(min(*cells, n, left_out) < 0, "inconsistent")
+        self.table.update(rows=n, left_out=left_out, **{} if self.has_flags else {"cells": cells})
         for k, guard in enumerate(guards):
-            ends_if(not values[0][k], "too-few", guard)
+            ends_if(not cells[k], "too-few", guard)
         ends_if(n <= d or n < self.plan["rows_per_column"] * d, "too-many-columns")
-        yield from self.begin_cox() if self.family == "cox" else self.begin_glm(n)
+        if self.has_flags:
+            values, _ = yield from self.ask("matrix" if is_cox else "products", first, self.theta * is_cox)
+        if is_cox:
+            self.begin_cox(*values)
+        else:
+            yield from self.begin_glm(n, *values)
         if self.family != "gaussian":
             yield from self.climb()
         yield from self.close()
 
-    def begin_cox(self):
-        gradient, more = yield from self.derivatives("matrix", self.theta)
+    def begin_cox(self, gradient, *more):
         self.events = more[1][0]
         ends_if(self.events < 1, "inconsistent")
-        self.settle(self.theta, gradient, more)
+        self.settle(self.theta, [total << 64 for total in gradient], more)
         information = fine_triangle(more[0], self.d)
         self.set_units([information[j, j] // self.events for j in range(self.d)], self.events * FINE)
 
-    def begin_glm(self, n):
+    def begin_glm(self, n, totals):
         d, is_poisson = self.d, self.family == "poisson"
-        (totals,), _ = yield from self.ask("products", [("real", len(upper_pairs(d + 1)), d + 1)])
         products = fine_triangle(totals, d + 1)
         self.invert(products)
         q = [products[j, d] * (self.most if is_poisson else 1) for j in range(d)]
@@ -2686,7 +2721,7 @@ class Regressed:
     def climb(self):
         plateau = before = None  # the decrement of the point before, if that is exact and its move long
         while True:
-            t, (s, decrement, reach, move, stride, term) = self.table["sums"], self.step()
+            (t, left), (s, decrement, reach, move, stride, term) = self.taken(), self.step()
             limits = (reach * 2**6, decrement * reach**2 * 2**14), (move * 2**8, decrement * 2**11)
             if self.is_exact and min(map(max, (*limits, (stride * 2**8, decrement * 2**16)))) < 1:
                 break
@@ -2697,7 +2732,7 @@ class Regressed:
                     "separation",
                     self.names[term],
                 )
-            if t == 9:
+            if left == 0:
                 is_rough = (
                     self.is_exact and min(max(decrement, 8 * move), max(64 * decrement, 8 * stride)) < 1
                 )
@@ -2706,9 +2741,9 @@ class Regressed:
                 self.table.update(status="rough", about=self.names[term])
                 break
             is_near = min(reach * 2**5, decrement * 2**14, max(move * 2**7, decrement * 2**9)) < 1
-            is_far = stride * 2**t > 8 or t >= 7 or (t == 6 and 4 * decrement > 1)
-            divisor = 1 + stride if (t, self.family) == (2, "cox") else max(1, stride / 2)
-            yield from self.go([value // divisor for value in s], is_near or (is_far and t > 2), term)
+            is_far = stride * 2**t > 2 or left <= 2 or (left == 3 and 4 * decrement > 1)
+            divisor = 1 + stride if (t, self.family) == (0, "cox") else max(1, stride / 2)
+            yield from self.go([value // divisor for value in s], is_near or (is_far and t > 0), term)
             plateau, before = now, s
         self.theta = [*map(sum, zip(self.theta, s, strict=True))]
 
@@ -2716,10 +2751,10 @@ class Regressed:
         theta = [*map(sum, zip(self.theta, x, strict=True))]
         gradient, more = yield from self.derivatives("matrix" if has_matrix else "gradient", theta, term)
         a, b = fine_dot(self.gradient, x), -fine_dot(gradient, x)
-        if 0 < a < b and self.table["sums"] <= 7:
+        if 0 < a < b and self.taken()[1] >= 2:
             share = max(FINE // 4, a * FINE // (a + b))
             shorter = [value * share // FINE for value in x]
-            yield from self.go(shorter, has_matrix or self.table["sums"] == 7, term)
+            yield from self.go(shorter, has_matrix or self.taken()[1] == 2, term)
         elif has_matrix:
             self.settle(theta, gradient, more)
         else:
@@ -2732,7 +2767,12 @@ class Regressed:
         for j in slopes:
             error = isqrt(self.dispersion * self.inverse[j, j]) or 1
             numbers += [value * FINE // error for value in line_of(self.inverse, j, d)]
-        (totals,), votes = yield from self.ask("pull", [("pull", len(slopes), 1)], numbers)
+        if self.has_flags:
+            (totals,), votes = yield from self.ask("pull", [("pull", len(slopes), 1)], numbers)
+            rest = as_figure(Fraction(max(max(totals), -min(totals)), 1 << 64))
+            self.table.update(pulls=[own[0] if own else 0 for own in votes], unexplained=rest)
+        else:
+            self.table.update(influence=[str(number >> 64) for number in numbers])
         lines, centre = self.to_user_units()
         params = [sum(w * self.theta[k] for k, w in line.items()) / FINE for line in lines]
         params[0] += centre
@@ -2748,8 +2788,6 @@ class Regressed:
             params=[*map(as_figure, params)],
             covariance=[as_figure(value * self.dispersion / FINE**2) for value in covariance],
             events=self.events,
-            pulls=[own[0] if own else 0 for own in votes],
-            unexplained=as_figure(Fraction(max(max(totals), -min(totals)), 1 << 64)),
         )
 
     def to_user_units(self):
@@ -2893,11 +2931,14 @@ def kind_of_rounds(config):
     exchange = config["exchange"]
     same("whether the configuration has a roster", "roster" in config, exchange == "sum")
     if "steps" in config.get("privacy", {}):
-        may_descend = [exchange, config.get("rules"), "noise" in config["privacy"]] == ["newton", 7, False]
+        may_descend = (
+            exchange == "newton" and config.get("rules", 2) >= 7 and "noise" not in config["privacy"]
+        )
         need(may_descend, "steps of descent are for risk models under rules 7, without noise")
     if exchange == "sum":
         need("task" in config and "predecessor" not in config, "a plan has a task, and no predecessor")
         need("noise" not in config.get("privacy", {}), "the totals of a plan have no noise")
+        need("round_to" not in config["basis"] or config["rules"] >= 8, "a plan with round_to needs rules 8")
         return "plans"
     if "privacy" in config:
         due = "newton" if config["basis"].get("task") == "risk" else "information"
@@ -2913,7 +2954,7 @@ def plug_in_of(config):
     if "task" not in config:
         return None
     named = config["task"]
-    need(config.get("rules") == 7, "a configuration that names its task needs rules 7")
+    need(config.get("rules", 2) >= 7, "a configuration that names its task needs rules 7")
     need(isinstance(named, dict) and sorted(named) == ["name", "version"], "a task has a name and a version")
     name, version = named["name"], named["version"]
     need(re.fullmatch("[a-z][a-z0-9_-]{0,39}", name), f"{name!r:.80} is no name of a task")
@@ -3028,9 +3069,9 @@ def verify(path, genesis="", block="", code="", transcript=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 7, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 8, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
-    need(rules in (*FIRST_RULES[task], 7), f"rules {rules} do not decide {task}")
+    need(rules in (*FIRST_RULES[task], 7, 8), f"rules {rules} do not decide {task}")
     plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):
@@ -3084,7 +3125,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
         was_small = was_small or len(seats[0]) in (2, 3)
         if name in documents:
             configs[name] = now = document(documents[name])
-            if was_small and now.get("rules") == 7:
+            if was_small and now.get("rules") == 7 and rules < 7:
                 kept = config | {"rules": 7}
             same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, kept)))
             same("the optimizer and proximal_mu of an epoch", method_of(now), method_of(config))

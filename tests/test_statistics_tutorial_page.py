@@ -24,10 +24,11 @@ import ledgerfed as lf
 from ledgerfed.consensus.scheme import sum_rules
 from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.consensus.totals.plan import replay
+from ledgerfed.consensus.totals.steps import SALT
 from ledgerfed.node.archive import Archive
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.totals import FLAG, REAL, Answered, progress_of, totals_model
+from ledgerfed.protocol.totals import REAL, Answered, progress_of, totals_model
 from ledgerfed.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.runtime.task import task_named
 from ledgerfed.store import BlobStore
@@ -125,7 +126,7 @@ class Hospitals:
             rest = iter(values)
             for place, quantity in enumerate(replay(self.config, self.sums[:at]).quantities):
                 own = tuple(islice(rest, quantity.integers))
-                is_telling = len({*own}) >= 4 and quantity.kind != FLAG  # a few zeros stand anywhere
+                is_telling = len({*own}) >= 4  # a few zeros stand anywhere
                 if is_telling:
                     yield f"{member}: sum {at}, quantity {place}", whole(own)
                 if quantity.kind == REAL and quantity.size >= 6:
@@ -136,7 +137,7 @@ class Hospitals:
         answers = self.answers(member)
         for at in range(len(self.sums)):
             progress = replay(self.config, self.sums[:at])
-            for ask in progress.asks:
+            for ask in (ask for ask in progress.asks if ask.step != SALT):
                 numbers = [float(x) for part in answers.answer(ask, progress) for x in part]
                 for x in filter(lambda x: len(repr(x)) >= 16, numbers):
                     yield f"{member}: {x}", {repr(abs(x))[:13].encode(), *spellings(struct.pack("<d", x))}
@@ -218,6 +219,12 @@ def test_both_verifiers_accept_the_bundle_and_it_yields_every_members_tables(hos
     for member in MEMBERS:
         results = lf.open(hospitals.home(member)).results
         assert {name: result.to_csv().encode() for name, result in results.items()} == audited
+
+
+def test_the_tables_for_a_paper_have_rounded_counts(hospitals: Hospitals) -> None:
+    exact, paper = (pd.read_csv(hospitals.folder / name / "table1.csv") for name in ("tables", "paper"))
+    assert (exact["count"] % 5).any()
+    assert (paper["count"] % 5 == 0).all()
 
 
 def test_no_sites_own_figures_are_in_any_message_directory_or_bundle(hidden: Hospitals) -> None:

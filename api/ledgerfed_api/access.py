@@ -66,6 +66,12 @@ def may_read(request: Request, directory: Path) -> bool:
     return scope is not None and scope.covers(directory)
 
 
+def reads_released(request: Request, directory: Path) -> bool:
+    """Return whether a request has a key that reads statistics only as they are released."""
+    scope = key_scope(request, directory)
+    return scope is not None and not scope.is_exact
+
+
 def is_guarded(directory: Path) -> bool:
     """Return whether a directory is closed to strangers; a study's folder always is."""
     return is_private(directory) or is_study(directory)

@@ -4,6 +4,7 @@ Rules:
 - every path needs a key unless `is_open` names it, so a new route is closed. Models, scores and verdicts all
   derive from the members' updates;
 - a key for other studies than the directory's own gets only the paths that list studies, or lead to one;
+- of statistics, a key that is not for exact totals gets only the paths that are known to have none;
 - a request under a host name that the settings do not know is refused, with or without a key: another site
   may have pointed its name at this machine (DNS rebinding);
 - the guard stands before the answers in memory, and no shared cache may keep what it lets through.
@@ -11,6 +12,8 @@ Rules:
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
 from typing import Final
 
 from fastapi import Request
@@ -19,7 +22,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from ledgerfed.errors import StoreError
+from ledgerfed.errors import LedgerFedError, StoreError
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import is_study
 from ledgerfed_api.access import (
@@ -30,6 +35,7 @@ from ledgerfed_api.access import (
     is_known_host,
     key_scope,
     may_read,
+    reads_released,
     route_path,
 )
 from ledgerfed_api.problems import KeyRequiredError, OutOfScopeError, problem
@@ -37,6 +43,16 @@ from ledgerfed_api.settings import Settings
 
 _OPEN: Final = frozenset({"/healthz", "/readyz", "/v1/node/health", "/metrics", "/openapi.json"})
 _OPEN_UNDER: Final = ("/static/", "/problems/")
+_WITHOUT_TOTALS: Final = re.compile(
+    r"/(|overview|history|peers|search|banner|trail|results|sums|docs|report\.\w+|v1/history)"
+    r"|/rounds(/[^/]+)?|/members/[^/]+|(/v1)?/studies(/.*)?|/v1/federations(/[^/]+)?"
+    r"|/v1/federations/[^/]+/(results|nodes|epochs|owner|disputes|sums|proofs|audit|events)(/.*)?"
+    r"|/v1/federations/[^/]+/rounds(/[^/]+(/(updates|scores|certificates?))?)?"
+)
+_ONLY_RELEASED: Final = (
+    "this key reads statistics only as they are released, under /results; exact totals need one from "
+    "`ledgerfed key reader NAME --exact`"
+)
 
 
 def is_open(path: str) -> bool:
@@ -77,8 +93,12 @@ class Guard:
             return problem(request, "unknown-host", detail)
         path = route_path(request.scope)
         try:
-            if is_open(path) or may_read(request, directory):
+            if is_open(path):
                 return None
+            if may_read(request, directory):
+                is_raw = not _WITHOUT_TOTALS.fullmatch(path) and reads_released(request, directory)
+                is_refused = is_raw and _may_have_statistics(directory)
+                return problem(request, OutOfScopeError.code, _ONLY_RELEASED) if is_refused else None
             has_key = key_scope(request, directory) is not None
         except StoreError as error:
             return problem(request, error.code, str(error))
@@ -95,3 +115,11 @@ class Guard:
 def _lists_studies(path: str) -> bool:
     """Return whether a path answers every reader, each with the studies of its scope alone."""
     return path in ("/", "/banner", "/v1/studies") or path.startswith((STUDY_PREFIX, "/v1/studies/"))
+
+
+def _may_have_statistics(directory: Path) -> bool:
+    try:
+        file = founded(directory)
+    except LedgerFedError:  # the index could still answer
+        return True
+    return file is None or file.config.task_name == STATISTICS

@@ -94,7 +94,10 @@ def study_events(record: StudyRecord | None, names: Mapping[bytes, str]) -> list
     events = [event("propose", proposal.author, proposal.time, proposal.hash(), did)]
     answers = [signed.answer for signed in record.answers]
     answers.sort(key=lambda one: (one.time, proposal.invited.index(one.author), one.number))
-    events += [event(a.stance.value, a.author, a.time, a.hash(), _deed(record, a), a.reason) for a in answers]
+    for one in answers:
+        exposed = f", and accepted exposing {', '.join(map(name, one.exposes))}" * bool(one.exposes)
+        did = _deed(record, one) + exposed
+        events.append(event(one.stance.value, one.author, one.time, one.hash(), did, one.reason))
     if record.start is not None:
         start, did = record.start.start, f"started the study with {', '.join(map(name, record.founders))}"
         started = event("start", proposal.author, start.time, start.hash(), did)

@@ -5,6 +5,8 @@ Rules:
   in earlier releases, and never a study that came later;
 - the scope follows the hash in the same text. An earlier release compares the whole text, so it takes a key
   with a scope for none at all, and can still revoke it;
+- of statistics, a key reads only what is released, unless it is for exact totals, as all keys of earlier
+  releases are. Any other has a prefix, so that an earlier release takes it for none;
 - a study's folder has no keys: they are those of the consortium's directory.
 """
 
@@ -25,13 +27,18 @@ from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 FILE: Final = "readers.json"
 ROOT, ALL = ".", "*"
 """In a scope: the federation of the directory itself; and that with all studies, later ones included."""
+_RELEASED: Final = "released:"
 
 
 @dataclass(frozen=True, slots=True)
 class ReaderScope:
-    """What somebody may read: ROOT, ALL, and the names of studies' folders."""
+    """What somebody may read: ROOT, ALL, and the names of studies' folders.
+
+    Unless it `is_exact`, statistics are only read as they are released.
+    """
 
     studies: frozenset[str]
+    is_exact: bool = True
 
     def covers(self, directory: Path) -> bool:
         """Return whether a node's directory, or a study's folder, may be read."""
@@ -49,8 +56,8 @@ def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY) -> str:
     if name in readers:
         raise ConflictError(f"{name} has a key; take it back first (--revoke), or choose another name")
     key = secrets.token_urlsafe(32)
-    limits = "" if scope == ROOT_ONLY else " " + ",".join(sorted(scope.studies))
-    _write(directory, {**readers, name: _hash(key) + limits})
+    limits = "" if scope.studies == ROOT_ONLY.studies else " " + ",".join(sorted(scope.studies))
+    _write(directory, {**readers, name: _RELEASED * (not scope.is_exact) + _hash(key) + limits})
     return key
 
 
@@ -66,9 +73,10 @@ def scope_of(directory: Path, key: str) -> ReaderScope | None:
     """Return what a key reads; None if it belongs to no reader."""
     asked = _hash(key).encode()
     for stored in _readers(directory).values():
-        known, is_limited, studies = stored.partition(" ")
+        known, is_limited, studies = stored.removeprefix(_RELEASED).partition(" ")
         if hmac.compare_digest(asked, known.encode(errors="replace")):
-            return ReaderScope(frozenset(studies.split(","))) if is_limited else ROOT_ONLY
+            named = studies.split(",") if is_limited else [ROOT]
+            return ReaderScope(frozenset(named), is_exact=not stored.startswith(_RELEASED))
     return None
 
 

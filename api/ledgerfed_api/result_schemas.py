@@ -20,7 +20,7 @@ class LogRank(Schema):
 
 
 class Pull(Schema):
-    """A member's proved bound on how far it pulls any coefficient."""
+    """A member's proved bound on how far it pulls any coefficient, in a study under rules 7."""
 
     member: str
     bound: int = Field(description="In standard errors; 1 is the least that a member declares")
@@ -33,15 +33,18 @@ class Result(Schema):
     name: str
     kind: str = Field(description="describe, kaplan_meier, glm, cox; totals for a plug-in")
     title: str
-    status: str = Field(description="running, done, rough (it stands, with a warning), or why it failed")
+    status: str = Field(
+        description="running, done, rough (it stands, with a warning), withheld, or why it failed"
+    )
     problem: str | None = Field(description="If it failed: what happened, with value and remedy")
     rows_used: int | None = Field(description="How many of the members' rows are behind it")
     left_out: int | None = Field(description="How many rows were left out as incomplete")
     header: list[str]
     rows: list[list[str | int | float | None]] = Field(description="Null where there is no figure")
     logrank: LogRank | None = Field(description="Null unless curves are compared")
-    pulls: list[Pull] = Field(description="Empty unless it is a fit")
-    notes: list[str] = Field(description="Rows left out, merged cells, binning and large pulls")
+    pulls: list[Pull] = Field(description="Empty unless it is an exact fit under rules 7")
+    notes: list[str] = Field(description="Rows left out, binning, redaction and rounding")
+    released: bool = Field(description="False: the figures are exact, and not for publication")
 
 
 class MemberSize(Schema):

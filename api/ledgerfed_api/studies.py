@@ -17,7 +17,7 @@ from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.view import View
 
 
-def study_of(view: View) -> tuple[RoundRecord, Study]:
+def study_of(view: View, *, is_released: bool) -> tuple[RoundRecord, Study]:
     """Return the newest certified round, or genesis, with the plan as far as it had come then.
 
     Raises:
@@ -28,16 +28,16 @@ def study_of(view: View) -> tuple[RoundRecord, Study]:
         raise NotFoundError("this federation runs no plan of analyses; see rounds/latest/model")
     found = view.round("latest")
     if not found.number:
-        return found, Study(config, config.genesis_model())
+        return found, Study(config, config.genesis_model(), is_released)
     if found.model is None or not view.store.blobs.has(found.model):
         raise NotFoundError(f"the tables of round {found.number} are not here yet; try again")
-    return found, Study(config, decode_model(view.store.blobs.get(found.model)))
+    return found, Study(config, decode_model(view.store.blobs.get(found.model)), is_released)
 
 
 def study_as_known(view: View) -> Study | None:
     """Return how far the plan is; None if there is none, or it cannot be read here."""
     with suppress(NotFoundError, StoreError):  # the overview must not fail for it; the results say why
-        return study_of(view)[1] if view.has_plan else None
+        return study_of(view, is_released=True)[1] if view.has_plan else None
     return None
 
 

@@ -210,8 +210,14 @@ def _detail(answer: Answer, least: int) -> str:
     if answer.stance is not Stance.APPROVE:
         return answer.reason
     size = "" if answer.stake is None else f", with the size {answer.stake.size}"
-    exposed = f"it accepts that the difference from an earlier study shows the figures of {_spelt(answer.exposes)}"
-    parts = f"for {max(least, answer.least)} members or more{size}", answer.reason, exposed * bool(answer.exposes)
+    exposed = (
+        f"it accepts that the difference from an earlier study shows the figures of {_spelt(answer.exposes)}"
+    )
+    parts = (
+        f"for {max(least, answer.least)} members or more{size}",
+        answer.reason,
+        exposed * bool(answer.exposes),
+    )
     return "; ".join(filter(None, parts))
 
 

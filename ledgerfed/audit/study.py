@@ -7,8 +7,8 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
 from functools import lru_cache
 from itertools import zip_longest
 from typing import Any, Final, Literal
@@ -18,8 +18,9 @@ from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
 from ledgerfed.errors import NotFoundError
 from ledgerfed.measures.study import RUNNING, Shown, shown_tables
 from ledgerfed.measures.study_csv import file_stems
+from ledgerfed.measures.study_release import released
 from ledgerfed.measures.study_text import summary_lines
-from ledgerfed.measures.study_words import Row
+from ledgerfed.measures.study_words import Row, release_in_words
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
@@ -48,10 +49,21 @@ class MemberSize:
 
 @dataclass(frozen=True, slots=True)
 class Study:
-    """A plan as far as the certified `model` has taken it; `config` is the newest one."""
+    """A plan as far as the certified `model` has taken it; `config` is the newest one.
+
+    Its tables are exact, unless it `is_released`. `at_home` adds to them what only this member knows.
+    """
 
     config: FederationConfig
     model: GlobalModel
+    is_released: bool = False
+    at_home: Callable[[Sequence[Shown]], Sequence[Shown]] = tuple
+
+    @property
+    def in_report(self) -> Study:
+        """The study as a report has it: released, unless its plan has flags and so stays as it was."""
+        plan = self.config.plan
+        return replace(self, is_released=isinstance(plan, AnalysisPlan) and not plan.has_flags)
 
     @property
     def progress(self) -> Progress:
@@ -95,6 +107,11 @@ class Study:
             words = "Updates are open: whoever may read them has every member's own figures."
         if not isinstance(plan := self.config.plan, AnalysisPlan):
             return words
+        if not plan.has_flags:
+            return (
+                f"{words} These are exact: members and holders of a bundle can work out some sites' "
+                f"figures and single patients from them. {release_in_words(plan).capitalize()}."
+            )
         return (
             f"{words} The least cell size is {plan.min_cell}, and a model needs {plan.rows_per_column} "
             "complete rows for each term."
@@ -114,7 +131,8 @@ class Study:
         if isinstance(plan := self.config.plan, FixedPlan):
             found = tuple(self._totals(plan, number) for number in range(len(plan.sums)))
         else:
-            found = _analyses(self.config, self.model, tuple(map(name, range(len(self.config.roster)))))
+            exact = _analyses(self.config, self.model, tuple(map(name, range(len(self.config.roster)))))
+            found = tuple(map(released, exact) if self.is_released else self.at_home(exact))
         return dict(zip(file_stems([shown.name for shown in found]), found, strict=True))
 
     def table(self, wanted: str, name: Names) -> tuple[str, Shown]:

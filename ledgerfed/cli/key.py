@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Annotated
 
 import typer
@@ -9,11 +10,19 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
 from ledgerfed.runtime.storage.directory import founded, own_signer
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
+_INSIDE = (
+    "It reads raw sums or updates, which can show single patients: its holder is in the members' inner "
+    "circle, and needs their data-sharing agreement."
+)
+_OUTSIDE = (
+    "Of statistics it reads only released tables. Of any other task it reads raw sums or updates, and its "
+    "holder is then in the members' inner circle."
+)
 _RESULTS = {FORECAST: "forecasts", RISK: "risks", NETWORK: "network"}
 """The resource of the REST API that has a member's results; a plug-in has none."""
 
@@ -46,6 +55,9 @@ def reader(
     all_studies: Annotated[
         bool, typer.Option("--all-studies", help="It may read every study, also later ones.")
     ] = False,
+    exact: Annotated[
+        bool, typer.Option("--exact", help="It may read the exact totals of statistics, as a member does.")
+    ] = False,
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
@@ -53,6 +65,7 @@ def reader(
 
     It prints the key once; a program on another machine sends it with each request. With --study, the
     key reads the named studies and nothing of any other. No key gains a later study, but with --all-studies.
+    Of statistics it reads only what is released, unless you add --exact.
 
     Example: ledgerfed key reader dashboard --dir ledgerfed-node
     """
@@ -82,13 +95,18 @@ def reader(
     else:
         which = "every study, also later ones," if all_studies else ", ".join(chosen.names)
         what, resource = f"the updates and your results of {which}", "studies"
-    key = admit(directory, name, chosen.scope)
+    file = founded(consortium_home(directory))
+    has_no_statistics = chosen.scope == ROOT_ONLY and file is not None and file.config.task_name != STATISTICS
+    scope = replace(chosen.scope, is_exact=exact or has_no_statistics)
+    key = admit(directory, name, scope)
     lines = [
         f"{name} reads {what} with this key, which is shown only now:",
         f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{resource}',
         "In a browser, give it as the password, with any user name.",
+        _INSIDE if scope.is_exact else _OUTSIDE,
     ]
     if chosen.others:
         lines.append(f"It reads nothing of {', '.join(chosen.others)}, nor of later studies.")
     document = {"reader": name, "key": key, "studies": [*chosen.names], "all_studies": all_studies}
+    document["exact"] = scope.is_exact
     emit(document, as_json=as_json, lines=lines)

@@ -53,3 +53,21 @@ def init(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: optio
     path = write_example(directory)
     said = f"wrote {path}; set your limits in it, and check them with `ledgerfed policy`"
     emit({"file": str(path)}, as_json=as_json, lines=[said])
+
+
+@policy_app.command()
+def accept(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
+    """Accept what min_cell means in new statistics plans.
+
+    It limits what is released, and no longer what members see. `ledgerfed policy` says whether your site has
+    yet to accept that.
+
+    Example: ledgerfed policy accept
+    """
+    from ledgerfed.runtime.storage.directory import require_home
+    from ledgerfed.runtime.studies import min_cell
+    from ledgerfed.store.study_folders import consortium_home
+
+    require_home(directory)
+    min_cell.accept(consortium_home(directory))
+    emit({"accepted": min_cell.NOTICE}, as_json=as_json, lines=[f"accepted: {min_cell.NOTICE}"])

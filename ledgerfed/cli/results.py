@@ -6,6 +6,8 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -15,6 +17,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared, write_whole
+from ledgerfed.protocol.task import STATISTICS
 
 if TYPE_CHECKING:
     from ledgerfed.audit.report import AuditReport
@@ -47,9 +50,14 @@ def results(
     folder: Annotated[
         Path | None, typer.Option("--csv", help="Write each table into this folder.", file_okay=False)
     ] = None,
+    release: Annotated[
+        bool, typer.Option("--release", help="For publication: redact small counts, and round the others.")
+    ] = False,
     as_json: options.AsJson = False,
 ) -> None:
     """Show a statistics study: Table 1, survival curves, fits.
+
+    The figures are exact, and not for publication; --release gives those for others.
 
     An analysis that failed has its reason and remedy. A plug-in's totals are shown as plain numbers.
 
@@ -57,6 +65,8 @@ def results(
     forecast` for forecasts, and `ledgerfed models` for networks.
 
     Example: ledgerfed results --dir ledgerfed-node --csv tables  # All analyses, each also as a CSV file
+
+    Example: ledgerfed results --release --csv paper  # The same with disclosure control
 
     Example: ledgerfed results --bundle bundle.zip  # The results in an audit bundle, without a node
     """
@@ -73,6 +83,8 @@ def results(
         _require_unset({"--dir": directory}, f"and --bundle {bundle} are two sources; give one of them")
         study, report = _of_bundle(bundle, genesis)
         member = namer([one.strip() for one in (names or "").split(",") if one.strip()])
+    if release:
+        study = _released(study)
     document, lines, tables = study.document(member), [*study.lines(member)], study.tables(member)
     if name is not None:
         stem, shown = study.table(name, member)
@@ -85,6 +97,14 @@ def results(
         document["files"], said = _written(tables, folder, [bundle] if bundle else node_inputs(home))
         lines += ["", *said]
     emit(document, as_json=as_json, lines=lines)
+
+
+def _released(study: Study) -> Study:
+    if study.config.task_name != STATISTICS:
+        raise InvalidValueError(
+            f"the plug-in {study.config.task_name!r} has no rule for a release; check its totals yourself"
+        )
+    return replace(study, is_released=True)
 
 
 def _require_unset(given: Mapping[str, Any], why: str) -> None:
@@ -107,7 +127,12 @@ def _of_directory(home: Path) -> Study:
 
     config = require_founded(home).config
     _require_plan(config, home)
-    return Study(config, _newest_model(home, config))
+    study = Study(config, _newest_model(home, config))
+    if config.task_name != STATISTICS:
+        return study
+    from ledgerfed.tasks.statistics.pulls import with_own_pulls
+
+    return replace(study, at_home=partial(with_own_pulls, home=home))
 
 
 def _newest_model(home: Path, config: FederationConfig) -> GlobalModel:
@@ -150,7 +175,7 @@ def _written(
 ) -> tuple[list[str], list[str]]:
     """Write each table that has rows; return the files, and a line for every analysis."""
     from ledgerfed.measures.study_csv import csv_of
-    from ledgerfed.measures.study_text import without_rows
+    from ledgerfed.measures.study_text import marking_of, without_rows
 
     files = {folder / f"{stem}.csv": shown for stem, shown in tables.items() if shown.rows}
     require_spared(spared, files, "choose another folder for --csv")
@@ -158,4 +183,5 @@ def _written(
         folder.mkdir(parents=True, exist_ok=True)
         write_whole(path, csv_of(shown).encode())
     skipped = (without_rows(shown) for shown in tables.values() if not shown.rows)
-    return [*map(str, files)], [*(f"wrote {path}" for path in files), *skipped]
+    markings = {*map(marking_of, files.values())}
+    return [*map(str, files)], [*(f"wrote {path}" for path in files), *skipped, *filter(None, markings)]

@@ -349,10 +349,10 @@ class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
     expose: Annotated[
         Sequence[str],
         Option(
-            "Accept, on the record, that the difference from an earlier study shows this member's figures.",
-            written=list[str] | None,
+            "Accept, on the record, that the difference from an earlier study shows these members' figures.",
             default=(),
-            settings={"metavar": "MEMBER"},
+            written=_REPEATED,
+            settings={"metavar": "MEMBERS"},
         ),
     ]
 

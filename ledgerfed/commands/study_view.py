@@ -142,5 +142,6 @@ def _reply(reply: Reply) -> str:
     said += "" if reply.time is None or reply.part is Part.MISSED else f" at {clock(reply.time)}"
     said += f", with at most {reply.size:,} rows" if reply.size else ""
     said += f", for {reply.least} members or more" if (reply.least or 0) > 2 else ""
+    said += f"; accepts exposing {', '.join(reply.exposes)}" * bool(reply.exposes)
     said += "; votes to close it" * reply.votes_to_close
     return f"{reply.member}: {said}" + (f"; its reason: {reply.reason}" if reply.reason else "")

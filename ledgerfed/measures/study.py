@@ -3,6 +3,7 @@
 Rules:
 - every figure follows from the certified table and the plan alone, so a node and a bundle show the same;
 - an analysis has rows only if its result stands; if it failed, it has one line with value and remedy;
+- all of it is exact, and for members. What is meant for others passes `study_release.released`;
 - names stay as users gave them. Whoever prints them makes them safe (`display.text`).
 
 Internal: it may change in any release.
@@ -10,7 +11,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Final
 
@@ -23,6 +24,8 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import progress_of
 
 RUNNING: Final = "running"
+NEAR: Final = 7
+"""Two analyses whose rows differ by 1 to so many get a note."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,7 +33,9 @@ class Shown:
     """The result of one `analysis`: `rows` under a `header`, with None where there is no figure.
 
     `notes` tell of rows left out, merged cells, binning and large pulls. `problem` is the line of a failed
-    status. `table` is the certified one. `pulls` are the members' proved bounds in a fit, by name.
+    status. `table` is the certified one, unless the result `is_released`. `pulls` are those of the members in
+    a fit, by name and as far as they are known here; if all are, `unexplained` is their total. `neighbours`
+    are the analyses with nearly the same number of rows.
     """
 
     name: str
@@ -45,6 +50,10 @@ class Shown:
     analysis: Analysis | None = None
     logrank: LogRank | None = None
     pulls: Mapping[str, int] = field(default_factory=dict)
+    unexplained: float | None = None
+    plan: AnalysisPlan | None = None
+    neighbours: tuple[str, ...] = ()
+    is_released: bool = False
 
     @property
     def rows_used(self) -> int | None:
@@ -75,6 +84,7 @@ class Shown:
             "logrank": None if self.logrank is None else asdict(self.logrank),
             "pulls": [{"member": member, "bound": bound} for member, bound in self.pulls.items()],
             "notes": [*self.notes],
+            "released": self.is_released,
         }
 
 
@@ -86,10 +96,27 @@ def shown_tables(config: FederationConfig, model: GlobalModel, names: Mapping[in
     """
     plan = read_plan(config.basis)
     tables = progress_of(model).tables or [{"status": RUNNING}] * len(plan.analyses)
-    return tuple(
-        shown_table(analysis, table, plan, names)
-        for analysis, table in zip(plan.analyses, tables, strict=True)
-    )
+    found = [shown_table(one, table, plan, names) for one, table in zip(plan.analyses, tables, strict=True)]
+    if plan.has_flags:
+        return tuple(found)
+    used = {one.name: one.table["rows"] for one in found if one.rows}
+    return tuple(with_neighbours(one, used) for one in found)
+
+
+def with_neighbours(shown: Shown, rows_used: Mapping[str, int]) -> Shown:
+    """Return a result with a note on the analyses, by name, whose rows are 1 to NEAR more or fewer."""
+    own = shown.table["rows"] if shown.rows else None
+    near = tuple(name for name, rows in rows_used.items() if own is not None and 0 < abs(rows - own) <= NEAR)
+    return replace(shown, neighbours=near, notes=(*shown.notes, *on_neighbours(near))) if near else shown
+
+
+def on_neighbours(names: Sequence[str]) -> Iterator[str]:
+    """Yield the note on analyses with nearly the same number of rows, if there are any."""
+    if names:
+        yield (
+            f"its rows are 1 to {NEAR} more or fewer than those of {', '.join(map(repr, names))}. The "
+            "difference of the results can show these patients; publish only one, or give both the same rows"
+        )
 
 
 def shown_table(
@@ -108,6 +135,7 @@ def shown_table(
         table=table,
         title=title,
         analysis=analysis,
+        plan=plan,
     )
     if empty.status == RUNNING or empty.problem is not None:
         return empty
@@ -121,9 +149,12 @@ def shown_table(
             notes=tuple(study_curves.notes(analysis, table, plan)),
             logrank=study_curves.log_rank(table),
         )
-    pulls = study_fits.pulls(table, names)
-    notes = tuple(study_fits.notes(table, pulls))
-    return replace(empty, rows=tuple(study_fits.rows(analysis, table)), notes=notes, pulls=pulls)
+    fit = replace(empty, rows=tuple(study_fits.rows(analysis, table)), notes=tuple(study_fits.notes(table)))
+    if not plan.has_flags:
+        return fit
+    pulls, rest = study_fits.pulls(table, names), float(table["unexplained"])
+    notes = (*fit.notes, *study_fits.on_proved_pulls(pulls, rest))
+    return replace(fit, notes=notes, pulls=pulls, unexplained=rest)
 
 
 def _heading(analysis: Analysis) -> tuple[str, tuple[str, ...]]:

@@ -1,7 +1,7 @@
 """Kaplan-Meier curves as rows, with log-log intervals from Greenwood's sum, and the log-rank test.
 
 A row is a group in a time bin: `time` is the bin's end, `at_risk` counts at its start, and `survival` is that
-at its end. Each group has its own bins.
+at its end. In a plan with flags, each group has its own bins.
 
 Internal: it may change in any release.
 """
@@ -36,7 +36,7 @@ def rows(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
         ends = map(float, table["edges"][place][1:])
         columns = (table[key][place] for key in ("at_risk", "events", "censored", "survival", "greenwood"))
         for end, *counts, survival, greenwood in zip_longest(ends, *columns):
-            yield group, end, *counts, figure(survival), *_interval(figure(survival), figure(greenwood))
+            yield group, end, *counts, figure(survival), *interval_of(figure(survival), figure(greenwood))
 
 
 def notes(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
@@ -85,7 +85,7 @@ def chi_square_tail(statistic: float, df: int) -> float:
     return min(1.0, erfc(sqrt(half)) * (df % 2) + sum(terms))
 
 
-def _interval(survival: float | None, greenwood: float | None) -> tuple[float | None, float | None]:
+def interval_of(survival: float | None, greenwood: float | None) -> tuple[float | None, float | None]:
     """Return the 95 % interval of log(-log survival), transformed back; a survival of 0 or 1 has none."""
     if survival is None or greenwood is None or not 0 < survival < 1:
         return None, None

@@ -53,23 +53,39 @@ def pulls(table: Table, names: Mapping[int, str]) -> dict[str, int]:
     }
 
 
-def notes(table: Table, bounds: Mapping[str, int]) -> Iterator[str]:
-    """Yield what was left out, whether the fit is rough, and who pulls hard; `bounds` are of `pulls`."""
+def notes(table: Table) -> Iterator[str]:
+    """Yield what was left out, and whether the fit is rough."""
     yield from rows_left_out(table, "a value that the model needs")
     if table["status"] == ROUGH:
         yield (
             f"the sums ran out before the fit had converged, least of all for {table['about']}: estimates "
             "may be off by a tenth of a standard error, and standard errors by several per cent"
         )
-    large = sorted((item for item in bounds.items() if item[1] > LARGE_PULL), key=lambda item: -item[1])
-    if large:
-        named = ", ".join(f"{name} up to {bound:,}" for name, bound in large)
+
+
+def large_pulls(bounds: Mapping[str, int]) -> Iterator[str]:
+    """Yield a note on the members, by name, whose own rows pull a coefficient hard."""
+    if named := _large(bounds):
+        yield (
+            f"large pulls on a coefficient, in standard errors: {named}. Such a member differs from the "
+            "others, or balances one that has answered falsely; check its data"
+        )
+
+
+def on_proved_pulls(bounds: Mapping[str, int], rest: float) -> Iterator[str]:
+    """Yield the notes of a plan with flags on the bounds that members have proved, and on their total."""
+    if named := _large(bounds):
         yield (
             f"large proved pulls on a coefficient, in standard errors: {named}. Such a member differs from "
             "the others, has answered falsely, or balances one that has; check its data"
         )
-    if (rest := float(table["unexplained"])) > LARGE_REST:
+    if rest > LARGE_REST:
         yield (
             f"the members' pulls add up to {rest:.2f} standard errors, and true ones to 0: a member has "
             "answered inconsistently, and nobody can tell which; do not rely on this fit"
         )
+
+
+def _large(bounds: Mapping[str, int]) -> str:
+    large = sorted((item for item in bounds.items() if item[1] > LARGE_PULL), key=lambda item: -item[1])
+    return ", ".join(f"{name} up to {bound:,}" for name, bound in large)

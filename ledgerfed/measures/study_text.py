@@ -18,6 +18,8 @@ from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
 
 NO_FIGURE: Final = "–"
 NOT_FINISHED: Final = "No result yet: its sums are not all in."
+NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
+RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
 _TIMES: Final = 5
 """Into how many parts the times of the numbers at risk divide a curve."""
 
@@ -46,7 +48,18 @@ def summary_lines(shown: Shown) -> list[str]:
     else:
         lines += grid_of(shown).lines() if shown.rows else []
         lines += [*filter(None, [basis_of(shown)]), *(f"note: {note}" for note in shown.notes)]
+        lines += filter(None, [marking_of(shown)])
     return [*map(visible, lines)]
+
+
+def marking_of(shown: Shown) -> str:
+    """Return for whom a result is meant; empty for a plug-in's totals, which have no release."""
+    return "" if shown.plan is None else RELEASED if shown.is_released else NOT_FOR_PUBLICATION
+
+
+def count_text(count: int | None) -> str:
+    """Return a count, or the mark of a redacted one."""
+    return _number(count, ",")
 
 
 def without_rows(shown: Shown) -> str:
@@ -70,11 +83,15 @@ def basis_of(shown: Shown) -> str:
     """Return on how many rows and events a result rests, and its log-rank test; empty for plain totals."""
     if shown.rows_used is None:
         return ""
-    events = sum(row["events"] for row in shown.records()) if "events" in shown.header else None
-    events = shown.table.get("events") if events is None else events
+    events = shown.table.get("events")
+    events = sum(map(sum, events)) if isinstance(events, list) else events
     has_events = events is not None and getattr(shown.analysis, "family", "") not in ("gaussian", "poisson")
     at_least = "at least " * any(shown.table.get("beyond", ()))
-    words = f"{shown.rows_used:,} rows" + (f", {at_least}{events:,} events." if has_events else ".")
+    words = (
+        "About " * shown.is_released
+        + f"{shown.rows_used:,} rows"
+        + (f", {at_least}{events:,} events." if has_events else ".")
+    )
     if (test := shown.logrank) is None:
         return words
     freedom = f"{test.df} degree{'s' * (test.df != 1)} of freedom"
@@ -91,7 +108,7 @@ def numbers_at_risk(shown: Shown) -> Grid:
     for place, group in enumerate(by_group(shown)):
         counts = (*shown.table["at_risk"][place], shown.table["beyond"][place])
         at_risk = dict(zip(map(float, shown.table["edges"][place]), counts, strict=True))
-        lines.append((group, *(_number(at_risk.get(time), ",") for time in times)))
+        lines.append((group, *(count_text(at_risk.get(time)) for time in times)))
     return Grid(("at risk after", *map(readable, times)), tuple(lines))
 
 
@@ -116,8 +133,8 @@ def _table_one(shown: Shown) -> Grid:
         for groups in levels:
             lines += _described(column, groups)
         if any(row["missing"] for row in levels[0]):
-            lines.append((f"{column}, missing", *(f"{row['missing']:,}" for row in levels[0])))
-    sizes = ("n", *(f"{size:,}" for size in shown.table["groups"][: len(levels[0])]))
+            lines.append((f"{column}, missing", *(count_text(row["missing"]) for row in levels[0])))
+    sizes = ("n", *map(count_text, shown.table["groups"][: len(levels[0])]))
     return Grid(("variable", *(row["group"] for row in levels[0])), (sizes, *lines))
 
 
@@ -132,7 +149,7 @@ def _described(column: str, groups: Sequence[Record]) -> Iterator[tuple[str, ...
 
 
 def _share(row: Record) -> str:
-    return f"{row['count']:,}" + ("" if row["percent"] is None else f" ({row['percent']:.1f})")
+    return count_text(row["count"]) + ("" if row["percent"] is None else f" ({row['percent']:.1f})")
 
 
 def _life_table(shown: Shown, curves: Curves) -> Grid:
@@ -141,7 +158,7 @@ def _life_table(shown: Shown, curves: Curves) -> Grid:
         (
             row["group"],
             readable(row["time"]),
-            *(f"{row[count]:,}" for count in ("at_risk", "events", "censored")),
+            *(count_text(row[count]) for count in ("at_risk", "events", "censored")),
             _with_interval(row["survival"], row["lower"], row["upper"], ".3f"),
         )
         for row in shown.records()

@@ -9,13 +9,22 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from ledgerfed.measures.odds_ratios import normal_quantile
-from ledgerfed.protocol.analysis_plan import COX, Analysis, AnalysisPlan, Curves, Describe, Regression
+from ledgerfed.protocol.analysis_plan import (
+    COX,
+    ROUND_TO,
+    Analysis,
+    AnalysisPlan,
+    Curves,
+    Describe,
+    Regression,
+)
 
 ALL: Final = "all"
 """The group of all rows."""
 Z_95: Final = normal_quantile(95)
 ROUGH: Final = "rough"
 _HAVE_RESULTS: Final = ("done", ROUGH)
+_FALSE_SUMS: Final = ". Usually the data cause this; false sums can too"
 
 Cell = str | int | float | None
 Row = tuple[Cell, ...]
@@ -39,13 +48,21 @@ def rows_left_out(table: Table, needed: str) -> Iterator[str]:
         yield f"{count:,} of {count + table['rows']:,} rows {were} {needed}"
 
 
+def release_in_words(plan: AnalysisPlan) -> str:
+    """Return a plan's rule for what is released."""
+    redacted = f"counts below {plan.min_cell} are redacted" if plan.min_cell > 1 else "no count is redacted"
+    step = plan.round_to or ROUND_TO
+    rounded = f"counts are rounded to {step}" if step > 1 else "none is rounded"
+    return f"in what is released, {redacted} (min_cell), and {rounded} (round_to)"
+
+
 def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | None:
     """Return why a finished analysis has no result, with value and remedy; None if it has one."""
     status, about = table["status"], table["about"]
     if status in _HAVE_RESULTS:
         return None
     if status == "too-few":
-        return _too_few(analysis, about, plan.min_cell)
+        return _too_few(analysis, about, plan.min_cell if plan.has_flags else 1)
     if status == "inconsistent" or not isinstance(analysis, Regression):
         return (
             f"no rows can give the totals of {analysis.name!r}, so a member has answered falsely or from "
@@ -63,10 +80,14 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
         return (
             f"separation: the coefficient of {about!r} grows without end, because that term predicts the "
             "outcome (almost) perfectly; drop it, merge its rare levels, or look for an extreme value in it"
+            + _FALSE_SUMS
+            * (not plan.has_flags)
         )
     return (
         f"no convergence after {table['sums']} sums" + f", least of all for {about!r}" * bool(about) + "; "
         "drop rare or nearly collinear terms, or take the logarithm of skewed ones"
+        + _FALSE_SUMS
+        * (not plan.has_flags)
     )
 
 

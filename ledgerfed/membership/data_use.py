@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from ledgerfed.modalities.named import named_in
 from ledgerfed.protocol.encoding import Encoding
 
 _HOLDS: Final = {
@@ -75,6 +74,8 @@ def modality_reads(encodings: Iterable[Encoding]) -> tuple[Read, ...]:
 
 def columns_read(encoding: Encoding) -> tuple[str, ...]:
     """Return the columns, codes and channels that a modality is read for."""
+    from ledgerfed.modalities.named import named_in  # not at a node's start
+
     age = ["the date of birth, for the age"] if encoding.settings.get("age") else []
     return *named_in(encoding.settings), *age
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.measures.study_words import release_in_words
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
@@ -133,11 +134,19 @@ def _of_answers(config: FederationConfig) -> Iterator[str]:
     if plan.curves:
         yield f"for curves, {shares}the events and the censored by group and time bin"
     if plan.regressions:
+        yield f"for a model, {shares}sums of products of its terms and outcome, gradients and matrices"
+    yield (
+        "no row and no id is sent. Totals are exact, so members can work out some sites' figures and single "
+        "patients from them; a least cell size protects against no member"
+    )
+    if not plan.has_flags:
+        yield release_in_words(plan)
+        return
+    if plan.regressions:
         yield (
-            f"for a model, {shares}sums of products of its terms and outcome, gradients and information "
-            "matrices; and in the open, a bound on this site's pull on the fit"
+            "in the open, a bound on this site's pull on each fit. A faulty member can steer the fit until "
+            "that is a count of this site's patients; ask the proposer to upgrade, and to propose it anew"
         )
-    yield "no row and no id is sent. Totals are exact, so the difference of two can show single patients"
     if plan.min_cell > 1:
         yield (
             f"cells of fewer than {plan.min_cell} rows at all sites together are merged (min_cell); counts "

@@ -143,7 +143,7 @@ class Settings(Record):
         """Return a default configuration with these decisions, on a chain with this block time."""
         wanted = max((self.most - 1).bit_length(), config.depth + ROOM)
         if (task := self.task_name()) not in IMPLIED:
-            config = replace(config, rules=RULES_7.version, task=TaskId(task, self.VERSION))
+            config = replace(config, rules=config.rules or RULES_7.version, task=TaskId(task, self.VERSION))
         return replace(
             config,
             depth=min(wanted, (MOST_MEMBERS - 1).bit_length()),

@@ -21,7 +21,7 @@ from typing import Annotated, Any, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import rows
-from ledgerfed.protocol.document import Document, Record
+from ledgerfed.protocol.document import Document, Record, unset, without_unset
 
 MILLION: Final = 1_000_000
 LARGEST: Final = 10**36
@@ -33,6 +33,7 @@ MAX_LEVELS: Final = 32
 MAX_TIME_BINS: Final = 64
 HISTOGRAM_BINS: Final = 32
 MAX_MIN_CELL: Final = 100
+ROUND_TO: Final = 5
 MAX_COUNT: Final = 10**9
 """The largest outcome of a Poisson regression."""
 GAUSSIAN: Final = "gaussian"
@@ -190,7 +191,8 @@ class Curves(Record):
 class Regression(Record):
     """A generalised linear model, whose first term is the intercept, or a Cox model of the time `outcome`.
 
-    `guards` name the cells that must hold the least cell size before a matrix is opened.
+    `guards` name the sets of rows that must not be empty, and `cross_table` the further cells that a model of
+    categories alone gives away. None may be small in a model that is released.
     """
 
     name: str
@@ -200,6 +202,7 @@ class Regression(Record):
     event: str | None
     terms: tuple[Term, ...]
     guards: tuple[str, ...]
+    cross_table: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -219,6 +222,16 @@ class Regression(Record):
                 f"the range of {self.outcome.name!r} ends at {self.outcome.ceiling}; "
                 f"a Poisson outcome must end at {MAX_COUNT} or below"
             )
+
+    def document(self) -> Any:
+        """Return the JSON object, which has `cross_table` only if that has cells."""
+        return {key: value for key, value in Record.document(self).items() if value or key != "cross_table"}
+
+    @classmethod
+    def from_document(cls, document: object) -> Regression:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        has_cells = isinstance(document, dict) and document.get("cross_table")
+        return cls.completed(document) if has_cells else cls.completed(document, cross_table=())
 
     @property
     def kind(self) -> str:
@@ -243,7 +256,8 @@ Analysis = Describe | Curves | Regression
 class AnalysisPlan(Document):
     """What the members compute, bound by the genesis transcript before anybody sees a result.
 
-    No count below `min_cell` is opened, and a model needs `rows_per_column` complete rows for each term.
+    What is released has no count below `min_cell`, and counts that are multiples of `round_to`. A model needs
+    `rows_per_column` complete rows for each term. A plan of rules 7 lacks `round_to`, and `has_flags`.
     """
 
     CONSTANTS: ClassVar = {"plan": "statistics"}
@@ -253,6 +267,7 @@ class AnalysisPlan(Document):
     describe: tuple[Describe, ...] = ()
     curves: tuple[Curves, ...] = ()
     regressions: tuple[Regression, ...] = ()
+    round_to: Annotated[int, 1, MAX_MIN_CELL] | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -269,6 +284,20 @@ class AnalysisPlan(Document):
             self.variable(curves.event)
             if not self.variable(curves.time).is_numeric:
                 raise InvalidValueError(f"the time {curves.time!r} has levels; give it a range")
+
+    def document(self) -> Any:
+        """Return the JSON object."""
+        return without_unset(Document.document(self), ("round_to",))
+
+    @classmethod
+    def from_document(cls, document: object) -> AnalysisPlan:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, **unset(document, ("round_to",)))
+
+    @property
+    def has_flags(self) -> bool:
+        """Whether noisy flags test cells before they are opened, and bounds on pulls are public."""
+        return self.round_to is None
 
     @property
     def analyses(self) -> tuple[Analysis, ...]:

@@ -61,6 +61,7 @@ from ledgerfed.protocol.versions import (
     RULES_5,
     RULES_6,
     RULES_7,
+    RULES_8,
     Contract,
     Format,
     rules_of,
@@ -329,6 +330,8 @@ class FederationConfig(Document):
             )
         if isinstance(plan := self.plan, FixedPlan):
             plan.require_countable(max(stake.size for stake in self.roster))
+        if self.least_rules < rules_for(self.basis):
+            raise InvalidValueError(f"a plan with round_to names rules {RULES_8.version}")
 
     def _require_descent(self) -> None:
         if self.exchange is not Exchange.NEWTON or self.rules is None:
@@ -583,7 +586,7 @@ class FederationConfig(Document):
             (of_risk, "Newton steps", RULES_4),
             (named.get("predecessor") is not None, "a predecessor", RULES_3),
         )
-        is_chosen = named.get("rules") == RULES_7.version
+        is_chosen = named.get("rules") in (RULES_7.version, RULES_8.version)
         for _, what, rules in [need for need in needs if need[0] and not is_chosen][:1]:
             if named.get("rules") != rules.version:
                 allowed = " or ".join(map(str, sorted({rules.version, RULES_7.version})))
@@ -600,6 +603,12 @@ def plan_in(basis: bytes) -> FixedPlan | AnalysisPlan:
     document = parse_canonical(basis)
     is_fixed = document.get("plan") == FixedPlan.CONSTANTS["plan"]
     return FixedPlan.from_document(document) if is_fixed else read_plan(basis)
+
+
+def rules_for(basis: bytes) -> int:
+    """Return the first version of the rules that has a plan of the scheme `sum`; raises as `plan_in`."""
+    plan = plan_in(basis)
+    return (RULES_7 if isinstance(plan, FixedPlan) or plan.has_flags else RULES_8).version
 
 
 def require_known_protocol(document: Mapping[str, Any], source: object) -> None:

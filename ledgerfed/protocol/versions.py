@@ -11,7 +11,7 @@ Rules:
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Protocol
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
@@ -60,7 +60,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 7)
+RULES: Final = Format("rules", 8)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 4)
 DIRECTORY: Final = Format("directory", 4)
@@ -118,6 +118,8 @@ RULES_7: Final = Rules(
     knows_small_committees=True,
 )
 """For a configuration of any task that names them (`FederationConfig.rules`)."""
+RULES_8: Final = replace(RULES_7, version=8)
+"""Rules 7 with statistics plans that have no flags (`AnalysisPlan.round_to`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,5 +163,5 @@ def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
     """Return the rules that decide a round under this configuration on this contract."""
     if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
         return RULES_1
-    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7
+    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8
     return {rules.version: rules for rules in later}[config.least_rules]

@@ -148,7 +148,7 @@ def _without(table: Table, as_read: Table) -> Table:
 
 
 def table_channels(basis: Basis) -> list[Channel]:
-    """Return the channels that a basis takes from a member's table; no other column is used but the target."""
+    """Return the channels that a basis takes from a member's table; only the target is used besides."""
     encoded = {encoding.name for encoding in basis.encodings}
     terms = (term for term in basis.channels if term.modality not in encoded and term != PUBLIC_HOLIDAY)
     return [*dict.fromkeys((term.modality, name) for term in terms for name in term.channels)]

@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.plan import blocking_leavers, standing
 from ledgerfed.consensus.totals.quantities import MAX_VOTE, PULL_BITS, blocks_of, limbs_of, scale_of
+from ledgerfed.consensus.totals.steps import SALT, SALT_BYTES
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig
@@ -41,7 +42,7 @@ class Answers(Protocol):
 
     @property
     def secret(self) -> bytes:
-        """32 bytes that stay the same, and key the flags. If empty, a node derives them from its key."""
+        """32 bytes that stay the same, and key salt and flags. If empty, a node derives them from its key."""
 
     @property
     def digest(self) -> bytes:
@@ -55,7 +56,7 @@ class Answers(Protocol):
 
 
 class AnsweringTask:
-    """The `SumTask` of a member's `answers`; `secret` keys the flags if they have none."""
+    """The `SumTask` of a member's `answers`; `secret` keys salt and flags if they have none."""
 
     def __init__(self, answers: Answers, secret: bytes = b"") -> None:
         self.answers = answers
@@ -71,13 +72,13 @@ class AnsweringTask:
         values: list[int] = []
         votes: list[int] = []
         for ask in progress.asks:
-            given = self.answers.answer(ask, progress)
+            asked = keccak(self._secret + word(start.index) + canonical_json(ask.document()))
+            given = [[*asked[:SALT_BYTES]]] if ask.step == SALT else self.answers.answer(ask, progress)
             if len(given) != len(ask.quantities):
                 raise InvalidValueError(
                     f"the step {ask.step!r} asks for {len(ask.quantities)} quantities, and this member's "
                     f"task gives {len(given)}; mend the task"
                 )
-            asked = keccak(self._secret + word(start.index) + canonical_json(ask.document()))
             for place, (quantity, numbers) in enumerate(zip(ask.quantities, given, strict=True)):
                 name = f"quantity {place + 1} of the step {ask.step!r}"
                 found = _numbers(name, quantity, numbers)

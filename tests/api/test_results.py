@@ -80,7 +80,7 @@ def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     tables = [csv_of(shown) for shown in study.tables(namer(NAMES)).values() if shown.rows]
     assert [client.get(link).text for link in links] == tables
     assert page.text.count('<svg class="plot"') == 4
-    for part in ("Log-rank test on binned times", "South up to", "the term 'twin' is constant", "III or IV"):
+    for part in ("Log-rank test on binned times", "not for publication", "the term 'twin' is constant"):
         assert part in words(page)
     assert "No further sum is due" in words(client.get("/"))
     assert client.get(path).json()["federation"]["task"] == "statistics"
@@ -116,7 +116,7 @@ def test_in_the_middle_of_a_plan_the_node_here_tells_who_is_awaited(serve, tmp_p
     [(3, "restarting", "begins again"), (4, "halted", "Harbour left without allowing a restart")],
 )
 def test_a_plan_that_has_lost_a_member_says_what_follows(serve, leaver, state, told):
-    walk = after(1, walk_of([TABLE_ONE]))
+    walk = after(1, walk_of([TABLE_ONE, ANALYSES[2]]))
     walk.remove(leaver)
     client, path = serve(walk)
     assert client.get(f"{path}/results").json()["state"] == state

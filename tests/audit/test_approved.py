@@ -64,7 +64,10 @@ def test_another_plan_or_privacy_mode_is_refused(verify, plan, hidden, words):
 )
 def test_a_forecast_reads_only_what_was_approved(verify, changed):
     settings = canonical_json(json.loads(PROPOSAL.settings) | changed).decode()
-    assert verify(StudyWalk(charter_of(replace(PROPOSAL, settings=settings))).history()).failure.number == CHARTER
+    assert (
+        verify(StudyWalk(charter_of(replace(PROPOSAL, settings=settings))).history()).failure.number
+        == CHARTER
+    )
 
 
 @pytest.mark.slow_after_first
@@ -83,7 +86,9 @@ def test_real_settings_agree_with_their_configuration_and_another_epsilon_does_n
     table = patients(tmp_path / "patients.csv", range(120)) if "task" in keywords else SERIES
     init(table, file=tmp_path / "federation.toml", members=5, **keywords)
     founder = read_founder(tmp_path / "federation.toml")
-    settings = task_named(founder.task_name).found(tmp_path, founder, CallbackReporter(lambda _: None)).decisions
+    settings = (
+        task_named(founder.task_name).found(tmp_path, founder, CallbackReporter(lambda _: None)).decisions
+    )
     config, second = settings.configuration(4, 0.25), second_verifier()
     other = settings.document() | {"privacy": SecureSettings(epsilon="1").document()}
     for document, holds in ((settings.document(), True), (other, False)):

@@ -9,6 +9,7 @@ import pytest
 from support.audited_federation import Walk, make_config
 from support.chartered import (
     ADDRESSES,
+    BASIS,
     CONTRACT,
     KEYS,
     PROPOSAL,
@@ -192,7 +193,7 @@ def test_a_charter_can_be_neither_dropped_nor_swapped_nor_added(history, verify)
     assert not verify(replace(told, blobs=rest | {other.hash(): other.to_bytes()})).passed
     for wrong in (replace(told, answers=None), replace(history, answers=())):
         assert "the format of a study" in verify(wrong).failure.found
-    unnamed = Walk(replace(make_config(), name=PROPOSAL.name)).history()
+    unnamed = Walk(replace(make_config(), name=PROPOSAL.name, basis=BASIS)).history()
     assert verify(replace(unnamed, blobs=told.blobs)).failure.number == 8
 
 

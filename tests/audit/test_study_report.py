@@ -44,10 +44,15 @@ def test_text_json_page_and_pdf_have_the_tables_that_were_certified(verify):
     assert "\n".join(study.lines(namer(()))) in "\n".join(report.lines())
     assert "scores" not in report.verdict
     standing = {claim.about: claim.standing for claim in report.claims}
-    assert (standing["pulls"], standing["cells"]) == (Standing.PROVED, Standing.UNCHECKABLE)
+    assert (standing["steering"], "pulls" in standing) == (Standing.UNCHECKABLE, False)
     assert "every member's own counts" in report.personal_data.words
     page = report_page(report, NAMES)
-    for part in ("by a plan of 6 analyses", "South up to", "hazard ratio (95 % CI)", "No result: the term"):
+    for part in (
+        "by a plan of 6 analyses",
+        "counts are rounded to 5",
+        "hazard ratio (95 % CI)",
+        "No result: the term",
+    ):
         assert part in text_of(page)
     assert pdf_of(page).startswith(b"%PDF")
     statement = json.loads(model_provenance(report, walk.blobs, NAMES))

@@ -3,6 +3,7 @@
 import json
 import shutil
 
+import pandas as pd
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
@@ -84,11 +85,21 @@ def test_a_workspace_with_a_chain_its_bundle_and_its_server_give_the_same(
     assert run(["audit", "report", "--dir", str(home), "-o", str(tmp_path / "report.pdf")]) == 0
 
 
+def test_a_release_has_rounded_counts_in_text_json_and_files(results, node, tmp_path):
+    home = node(finished_walk())
+    assert "not for publication" not in results("--release", "--dir", home)[1]
+    said = json.loads(results("--release", "--json", "--dir", home, "--csv", tmp_path / "paper")[1])
+    assert all(one["released"] for one in said["results"])
+    counts = pd.read_csv(tmp_path / "paper" / "table1.csv")["count"].dropna()
+    assert len(counts) > 6
+    assert ((counts >= 5) & (counts % 5 == 0)).all()
+
+
 def test_one_analysis_is_shown_alone_and_an_unknown_one_lists_the_others(results, node, tmp_path):
     home = node(finished_walk())
     code, out, _ = results("stay", "--dir", home)
     assert (code, out.splitlines()[0]) == (0, "stay: Linear regression stay ~ age + C(arm)")
-    assert ("South up to" in out, "Table 1" in out) == (True, False)
+    assert ("not for publication" in out, "Table 1" in out) == (True, False)
     assert (
         "'twice' has no table: the term 'twin'" in results("twice", "--dir", home, "--csv", tmp_path / "t")[1]
     )

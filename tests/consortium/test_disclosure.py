@@ -47,8 +47,10 @@ def test_statistics_name_their_columns_and_what_holds_with_all_and_with_the_fewe
     assert "a sum of two hides nothing" in said
     assert "there is no differential privacy" in said
     assert "each site's size" in said
+    assert "a least cell size protects against no member" in said
+    assert "can steer a fit and read single patients" in said
     keys = [one.key for one in found.readers]
-    assert keys == ["members", "colluders", "auditors", "consortium", "relays", "chain"]
+    assert keys == ["members", "colluders", "auditors", "public", "consortium", "relays", "chain"]
     assert [one.members for one in disclosure_of(started(sites, "table", table)).sizes] == [2]
 
 

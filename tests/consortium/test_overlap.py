@@ -11,9 +11,18 @@ import pandas as pd
 import pytest
 from support.consortium import QUIET
 from support.node_processes import called
-from support.site_studies import patients, risk_model, set_policy, started, table_one, view
+from support.site_studies import (
+    answers_of,
+    patients,
+    risk_model,
+    rows_answered,
+    set_policy,
+    started,
+    table_one,
+    view,
+)
 
-from ledgerfed.errors import ConflictError, NotFoundError
+from ledgerfed.errors import NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.modalities.encoder import Work
@@ -189,7 +198,7 @@ def test_a_withdrawal_reaches_the_risk_models_and_names_every_study_that_it_does
     risk_model(sites, "risk", table, publish_units=True)
     table_one(sites, "waiting", table)
     table_one(sites, "begun", table, offer=PAIR)
-    started(sites, "begun", table)
+    answers_of(started(sites, "begun", table).folder)
     table_one(sites, "others", patients(sites.root / "b.csv", range(200, 300)))
     table_one(sites, "nameless", patients(sites.root / "c.csv", range(120), heading=None))
     folder = sites.record("north", "risk").folder
@@ -201,7 +210,7 @@ def test_a_withdrawal_reaches_the_risk_models_and_names_every_study_that_it_does
     document = json.loads(sites.done("north", "withdraw", "p7", "--json"))
     assert {one["study"]: one["reach"] for one in document["studies"]} == {
         "risk": "reached",
-        "waiting": "not-reached",
+        "waiting": "reached",
         "begun": "not-reached",
         "others": "not-in",
         "nameless": "cannot-tell",
@@ -220,8 +229,8 @@ def test_a_withdrawal_reaches_the_risk_models_and_names_every_study_that_it_does
 def test_a_withdrawn_patient_enters_no_later_study(sites, table):
     table_one(sites, "first", table)
     withdraw_everywhere(sites.home("north"), ["P007"])
-    with pytest.raises(ConflictError, match="1 of these patients has withdrawn"):
-        table_one(sites, "second", table)
+    table_one(sites, "second", table, offer=PAIR)
+    assert rows_answered(started(sites, "second", table).folder) == 119
     risk_model(sites, "risk", table, offer=PAIR, publish_units=True)
     folder = started(sites, "risk", table).folder
     config, site = require_founded(folder).config, remembered(folder).site(folder, QUIET)

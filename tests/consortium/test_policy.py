@@ -19,7 +19,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.runtime.health.concerns import concerns_in
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.storage.directory import remembered, require_founded
+from ledgerfed.runtime.storage.directory import MIN_CELL_ACCEPTED, remembered, require_founded
 from ledgerfed.runtime.storage.patient_record import read_patients, record_path
 from ledgerfed.runtime.studies.declining import Declining
 from ledgerfed.runtime.studies.limits import SiteLimits
@@ -43,6 +43,8 @@ def test_the_example_sets_nothing_and_each_of_its_limits_can_be_set(tmp_path):
         min_patients=50,
         min_partners=3,
         max_epsilon=Decimal(8),
+        min_cell=10,
+        round_to=5,
     )
 
 
@@ -208,3 +210,30 @@ def test_the_command_writes_an_example_once_and_checks_the_file(sites):
     assert "'statistic' is not installed here (is it statistics?)" in said
     assert "studies without noise give no bound, and pass" in said
     assert json.loads(sites.done("north", "policy", "--json"))["policy"]["max_epsilon"] == "0.5"
+
+
+def test_a_policy_can_demand_a_stricter_release(sites, table):
+    table_one(sites, "table", table, proposer="south", privacy="open")
+    for key in ("min_cell", "round_to"):
+        set_policy(sites, f"{key} = 10")
+        with pytest.raises(ConflictError, match=rf"releases with {key} = 5, and this site asks for 10"):
+            sites.approve("north", "table", table)
+    set_policy(sites, "min_cell = 5\nround_to = 5")
+    assert sites.approve("north", "table", table).stance_of(sites.address("north")) is Stance.APPROVE
+
+
+@pytest.mark.threat("Y1")
+def test_a_site_that_has_relied_on_min_cell_accepts_its_new_meaning_before_it_answers(sites, table):
+    table_one(sites, "table", table)
+    limits = limits_of(sites, started(sites, "table", table, sites.names[1:]))
+    (sites.home("north") / MIN_CELL_ACCEPTED).unlink()  # as release 2e47c226 has left it
+    assert limits() is None
+    set_policy(sites, "min_cohort = 5")
+    north = "--dir", str(sites.home("north"))
+    assert "ledgerfed policy accept" in called("study", "approve", "table", str(table), "--yes", *north).err
+    assert re.search("sends nothing.*min_cell now limits what is released", limits())
+    for words in (("policy",), ("study", "show", "table")):
+        assert "ledgerfed policy accept" in sites.done("north", *words)
+    assert "min_cell now limits what is released" in sites.done("north", "policy", "accept")
+    assert "policy accept" not in sites.done("north", "policy")
+    assert limits() is None

@@ -30,6 +30,9 @@ from ledgerfed.measures.study_csv import csv_of, file_stems
 from ledgerfed.measures.study_curves import chi_square_tail
 from ledgerfed.measures.study_text import basis_of, grid_of, numbers_at_risk, summary_lines
 
+FLAGS = {"round_to": None}
+"""A plan of rules 7 has all that one without flags shows, and merged cells and public pulls besides."""
+
 
 def tables_of(walk):
     return {one.name: one for one in shown_tables(walk.config, walk.standing.model, dict(enumerate(NAMES)))}
@@ -37,9 +40,9 @@ def tables_of(walk):
 
 def shown(name, **changes):
     """Return an analysis of the finished plan, with other values in its certified table."""
-    found = tables_of(finished_walk())[name]
+    found = tables_of(finished_walk(**FLAGS))[name]
     table = {**found.table, **changes}
-    return shown_table(found.analysis, table, finished_walk().config.plan, dict(enumerate(NAMES)))
+    return shown_table(found.analysis, table, finished_walk(**FLAGS).config.plan, dict(enumerate(NAMES)))
 
 
 def test_table_one_has_the_pooled_counts_and_moments_and_names_merged_levels():
@@ -68,10 +71,10 @@ def test_moments_that_contradict_the_histogram_still_give_finite_figures(mean, v
 def test_a_withheld_column_and_rows_without_a_group_are_noted():
     rows = trial().assign(stay=20.0)
     rows.loc[:2, "arm"] = None
-    found = tables_of(walk_of([TABLE_ONE | {"columns": ["stay"]}], rows=rows).finish())["table1"]
+    found = tables_of(walk_of([TABLE_ONE | {"columns": ["stay"]}], rows=rows, **FLAGS).finish())["table1"]
     assert (found.rows, found.problem) == ((), None)
     assert found.notes[0] == "3 of 680 rows were left out, because they lack arm"
-    assert summary_lines(found)[-1].startswith("note: stay is withheld: no two parts of its range")
+    assert summary_lines(found)[-2].startswith("note: stay is withheld: no two parts of its range")
 
 
 def test_a_level_that_is_called_all_stays_apart_from_all_rows():
@@ -118,7 +121,7 @@ def test_events_after_a_groups_last_bin_are_said_to_be_left_out():
     is_late = (rows["arm"] == "treated") & (rows["days"] > 100) & (rows["dead"] == "1")
     rows = rows.drop(rows.index[is_late][2:])
     curves = {"name": "one", "kind": "kaplan_meier", "time": "days", "event": "dead", "by": "arm"}
-    found = tables_of(walk_of([curves | {"times": [100, 200, 300]}], rows=rows).finish())["one"]
+    found = tables_of(walk_of([curves | {"times": [100, 200, 300]}], rows=rows, **FLAGS).finish())["one"]
     left = ((rows["arm"] == "treated") & (rows["days"] > 100)).sum()
     assert [row[:2] for row in found.rows if row[0] == "treated"] == [("treated", 100)]
     assert (
@@ -167,7 +170,9 @@ def test_small_pulls_get_no_note_but_a_rough_fit_and_pulls_that_do_not_add_up_do
 
 def test_members_of_one_name_keep_their_own_pulls():
     found = shown("death", pulls=[1, 5, 0, 1, 1])
-    twins = shown_table(found.analysis, found.table, finished_walk().config.plan, {0: "A", 1: "A", 3: "B"})
+    twins = shown_table(
+        found.analysis, found.table, finished_walk(**FLAGS).config.plan, {0: "A", 1: "A", 3: "B"}
+    )
     assert twins.pulls == {"A (member 0)": 1, "A (member 1)": 5, "B": 1, "member 4": 1}
 
 

@@ -15,7 +15,7 @@ from ledgerfed.audit.trust import TrustInputs
 
 pytestmark = pytest.mark.integration
 
-WORDS = frozenset({"detail", "notes", "sections", "remedy"})
+WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often", "readers", "limits"})
 """Sentences may be worded anew, and some depend on the day."""
 
 

@@ -39,6 +39,8 @@ MISTAKES = [
     (lambda: study_of(workspace=True), "workspace is a new directory"),
     (lambda: study_of(columns=["age"]), "columns is a codebook such as"),
     (lambda: logistic(study_of(min_cell=-1)), "min_cell is a whole number from 0 to 100, got -1"),
+    (lambda: study_of(round_to=1).describe("age"), "set it to 5 or more, or set min_cell = 0"),
+    (lambda: study_of(round_to=None).describe("age"), "round_to is a whole number from 1 to 100"),
     (lambda: study_of().describe("age", by=["arm", "sex"]), "by is the name of one column"),
     (lambda: study_of().describe("sex", by="age"), "a category has at most 32; merge them"),
     (lambda: study_of().describe("age").crosstab("age"), "no levels of 'age'; choose a categorical column"),
@@ -64,14 +66,18 @@ MISTAKES = [
     ),
 ]
 NO_RESULT = [
-    (lambda: logistic(having(dead=0)), "too few events", "check the column 'dead'"),
-    (lambda: having(dead=0).cox("time ~ age", "dead"), "too few events", "check the column 'dead'"),
-    (lambda: having(dead=0).kaplan_meier("time", "dead"), "too few events", "column 'dead'"),
+    (lambda: logistic(having(dead=0)), "no events", "check the column 'dead'"),
+    (lambda: having(dead=0).cox("time ~ age", "dead"), "no events", "check the column 'dead'"),
+    (lambda: study_of(ROWS.iloc[[0, 1, 200]]).describe("age").release(), "not released", "min_cell = 5"),
     (lambda: logistic(having(x=ROWS.dead + ROWS.age / 1e3), "x + sex"), "separation", "'x'"),
     (lambda: logistic(having(dead=ROWS.dead * SPARED), "age + C(stage)"), "separation", "'C(stage)[T.3]'"),
     (lambda: having(dead=ROWS.dead * SPARED).cox("time ~ C(stage)", "dead"), "separation", "'C(stage)[T.3]'"),
     (lambda: logistic(having(months=12 * ROWS.age), "age + months"), "collinear", "'months'"),
-    (lambda: logistic(study_of(), "hospital"), "too few rows with hospital = hospital 04", "merge"),
+    (
+        lambda: study_of().glm("pressure ~ hospital").release(),
+        "fewer rows with hospital = hospital 04",
+        "merge",
+    ),
     (
         lambda: logistic(study_of(rows_per_column=200)),
         "need 400 complete rows, and there are 383",
@@ -110,10 +116,11 @@ def test_a_site_that_lacks_a_level_or_has_no_events_counts_like_any_other():
     assert max(fit_errors(cox, pooled_cox(rows, "time ~ C(stage)", "dead", "hospital"))) < 0.01
 
 
-def test_a_level_of_three_rows_is_merged_and_the_result_says_so():
+def test_a_level_of_three_rows_is_redacted_in_the_release_which_says_so():
     table = having(sex=ROWS.sex.where(ROWS.index > 2, "other")).describe("sex")
-    assert table.crosstab("sex").index.tolist() == ["female", "male or other"]
-    assert any("merged" in note for note in table.notes)
+    assert table.crosstab("sex").loc["other", "all"] == 3
+    assert np.isnan(table.release().crosstab("sex").loc["other", "all"])
+    assert any("redacted" in note for note in table.release().notes)
 
 
 def test_times_beyond_the_last_row_are_no_mistake():

@@ -1,4 +1,4 @@
-"""A member with 22 patients lies in a logistic regression: what the closing sum shows, and what it misses."""
+"""A member with 22 patients lies in a logistic regression: what its own pull shows to each site."""
 
 from itertools import cycle
 
@@ -14,24 +14,18 @@ ROWS = generated([413, 164, 22, 3])
 LIAR, SIZE, EFFECT = "hospital 03", 32, "C(arm)[T.treated]"
 
 
-def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False, confesses=True):
+def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False):
     """Return the fit with a liar, which uses the share `push` of its gradient's bound."""
 
-    signs = cycle([1, 1, -1] if wavers else [1])
+    signs = cycle([1, -1] if wavers else [1])
 
     class Lying(SiteAnswers):
         def answer(self, ask, progress=None, /):
             sums = super().answer(ask, progress)
             if ask.step in ("gradient", "matrix") and push:
-                sums[0] = self.lie = (
-                    next(signs) * push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
-                )
+                sums[0] = next(signs) * push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
             if ask.step == "matrix" and inflates:
                 sums[1] = np.array([0, 0, 0, 0.99, 0, 0]) * SIZE * ask.quantities[1].bound
-            if ask.step == "pull" and push and confesses:
-                sums[0] = (
-                    np.array([int(number) / 2**64 for number in ask.numbers[3:]]).reshape(-1, 3) @ self.lie
-                )
             return sums
 
     def answers(plan, rows, secret):
@@ -47,27 +41,22 @@ def moved(fit, honest):
     return (fit.params[EFFECT] - honest.params[EFFECT]) / honest.bse[EFFECT]
 
 
-def test_honest_members_prove_small_pulls_and_nobody_is_named(monkeypatch):
+def test_honest_members_have_small_pulls_and_nobody_is_named(monkeypatch):
     honest = fit_with(monkeypatch)
     assert honest.pulls.max() <= 2
     assert honest.unexplained < 0.01
     assert "hospital 0" not in honest.summary()
 
 
-def test_a_liar_that_moves_an_effect_by_seven_standard_errors_is_named_beside_the_result(monkeypatch):
+def test_a_liar_that_moves_an_effect_by_seven_standard_errors_shows_in_the_largest_sites_own_pull(
+    monkeypatch,
+):
     honest, fit = fit_with(monkeypatch), fit_with(monkeypatch, push=0.6)
     assert moved(fit, honest) > 7
-    assert fit.pulls.idxmax() == LIAR
-    assert fit.pulls[LIAR] >= 7
-    assert LIAR in fit.summary()
-
-
-def test_a_liar_that_hides_its_pull_leaves_the_pulls_unbalanced_and_the_result_says_so(monkeypatch):
-    confessed, fit = fit_with(monkeypatch, push=0.6), fit_with(monkeypatch, push=0.6, confesses=False)
-    assert fit.params.equals(confessed.params)
-    assert confessed.unexplained < 0.25 < 7 < fit.unexplained
-    assert any("add up" in note for note in fit.notes)
-    assert not any("add up" in note for note in confessed.notes)
+    assert fit.pulls.tolist() == [6, 3, 1, 1]
+    assert "hospital 01 up to 6" in fit.summary()
+    assert fit.unexplained > 7
+    assert "hospital 0" not in fit.release().summary()
 
 
 def test_a_lie_beyond_the_bound_of_its_size_is_refused_and_not_clipped(monkeypatch):
@@ -76,7 +65,7 @@ def test_a_lie_beyond_the_bound_of_its_size_is_refused_and_not_clipped(monkeypat
 
 
 def test_answers_that_waver_end_the_fit_with_one_line_on_convergence(monkeypatch):
-    with pytest.raises(lf.FitError, match=r"^no convergence after 9 sums, least of all for '.+'; drop .*$"):
+    with pytest.raises(lf.FitError, match=r"^no convergence after 10 sums, least of all for '.+'; drop .*$"):
         fit_with(monkeypatch, push=0.1, wavers=True)
 
 

@@ -69,13 +69,13 @@ class Sites:
                 if record.start is not None:
                     book.add_start(held, record.start)
 
-    def start_on_paper(self, proposer, study, contract=b"\x07" * 20):
+    def start_on_paper(self, proposer, study, contract=b"\x07" * 20, block=9):
         """Sign and share the start of a study with those who have approved it; nothing is deployed."""
         self.share()
         record = self.record(proposer, study)
         approvals = record.possible_charter(record.proposal.invited).approvals
         start = Start(
-            proposal=record.proposal.hash(), approvals=approvals, contract=contract, block=9, time=9
+            proposal=record.proposal.hash(), approvals=approvals, contract=contract, block=block, time=9
         )
         signature = own_signer(self.home(proposer)).sign_digest(
             study_digest(record.proposal.federation, start)

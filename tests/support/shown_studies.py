@@ -87,9 +87,9 @@ def walk_of(
 
 
 @cache
-def finished_walk() -> PlanWalk:
+def finished_walk(**terms) -> PlanWalk:
     """Return the open federation after all of `ANALYSES`, of which the last fails."""
-    return walk_of().finish()
+    return walk_of(**terms).finish()
 
 
 @cache

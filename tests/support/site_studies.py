@@ -3,11 +3,13 @@
 import numpy as np
 import pandas as pd
 
+from ledgerfed.consensus.totals.plan import replay
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.studies.genesis import configuration_of
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.storage.directory import remembered, require_founded
 from ledgerfed.runtime.studies.answering import Contribution
 from ledgerfed.runtime.studies.site_view import site_view
+from ledgerfed.runtime.task import task_for
 from ledgerfed.tables.source import Source
 from support.consortium import QUIET
 
@@ -50,11 +52,11 @@ def risk_model(sites, name, table, proposer="north", **keywords):
     return record
 
 
-def started(sites, name, table, partners=("south",), proposer="north"):
+def started(sites, name, table, partners=("south",), proposer="north", block=9):
     """Let the partners approve, and give the proposer the study's federation file."""
     for partner in partners:
         sites.approve(partner, name, table)
-    sites.start_on_paper(proposer, name)
+    sites.start_on_paper(proposer, name, block=block)
     record, consortium = sites.record(proposer, name), require_founded(sites.home(proposer))
     peers = tuple(consortium.members[consortium.addresses.index(one)] for one in record.founders)
     file = FederationFile(record.federation, 9, bytes(32), configuration_of(record.charter), peers)
@@ -68,3 +70,15 @@ def view(sites, name, table, site="north"):
 
 def set_policy(sites, text, site="north"):
     (sites.home(site) / "policy.toml").write_text(text)
+
+
+def answers_of(folder, tell=QUIET):
+    """Return what a statistics study's node answers from, as it does at its start."""
+    config = require_founded(folder).config
+    return task_for(config).answers(remembered(folder).site(folder, tell), config)
+
+
+def rows_answered(folder, tell=QUIET):
+    """Return how many rows stand behind a site's answer to the first sum of PLAN."""
+    first = replay(require_founded(folder).config, ()).asks[0]
+    return sum(answers_of(folder, tell).answer(first)[0])

@@ -50,6 +50,7 @@ def arbitrary(ask: Ask, rng: Random) -> list[list[int]]:
             found.append([rng.choice(choices) for _ in range(quantity.size)])
         else:
             is_matrix = (ask.step, place) in (("products", 0), ("matrix", 1), ("start", 1))
+            is_matrix |= ask.step == "first" and place == bool(ask.numbers)
             most = rng.choice([UNIT >> 20, UNIT >> 4, UNIT, 100 * UNIT, quantity.bound * UNIT << 24])
             draw = _definite if is_matrix and rng.random() < 0.95 else _uniform
             found.append(draw(quantity.size, most, rng))

@@ -219,9 +219,9 @@ class Page:
             "has_weights": model is not None and has_weights(view, model),
         }
 
-    def results(self) -> Context:
+    def results(self, *, is_released: bool) -> Context:
         """Return the tables of a plan as far as they are certified; NotFoundError: the scheme is another."""
-        found, study = study_of(self.view)
+        found, study = study_of(self.view, is_released=is_released)
         path = f"{self._base}/v1/federations/{to_hex(self.view.record.federation.contract)}/results"
         return {
             "number": found.number,

@@ -12,7 +12,7 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
+from ledgerfed_api.access import base_of, is_at_home, may_read, reads_released, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
@@ -237,7 +237,8 @@ def show_model(
 def show_results(request: Request, desk: DeskOf) -> Response:
     """Table 1, survival curves and forest plots, with links to CSV; members' sizes, and who is awaited."""
     with _page(request, desk) as page:
-        return _rendered(request, page, "results.html", page.results())
+        context = page.results(is_released=reads_released(request, desk.settings.workspace))
+        return _rendered(request, page, "results.html", context)
 
 
 @router.get("/sums", summary="Page: secure aggregation", **_PAGE)

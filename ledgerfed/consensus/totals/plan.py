@@ -2,7 +2,7 @@
 
 Rules:
 - analyses advance side by side: a sum carries the next ask of each that is still running, in the plan's
-  order;
+  order. In a statistics plan without flags, the first sum ends with a salt;
 - there is no state but the totals, so every round replays the plan from its start;
 - all sums of a plan are over one roster. If a member leaves while asks remain, the plan begins again if that
   member allows it, and is halted otherwise: the difference of two sums would be its own figures;
@@ -19,7 +19,7 @@ from typing import Any
 
 from ledgerfed.consensus.totals.quantities import decode, votes_in
 from ledgerfed.consensus.totals.statistics.analyses import running_tables, steps_of
-from ledgerfed.consensus.totals.steps import Reply, Steps, fixed_steps
+from ledgerfed.consensus.totals.steps import Reply, Steps, fixed_steps, salt_ask
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig, plan_in
 from ledgerfed.protocol.model import GlobalModel
@@ -64,14 +64,18 @@ def _leavers(config: FederationConfig, progress: Progress) -> tuple[int, ...]:
 def _replayed(basis: bytes, sizes: tuple[int, ...], sums: tuple[Answered, ...]) -> Progress:
     analyses, running = _analyses(basis)
     reached = [_advanced(steps, None) for steps in analyses]
+    plan = plan_in(basis)
+    salt: tuple[Ask, ...] = (
+        () if isinstance(plan, FixedPlan) or plan.has_flags else (salt_ask(len(analyses)),)
+    )
     for answered in sums:
-        replies = iter(_replies(_asks(reached), answered, sizes))
+        replies, salt = iter(_replies(_asks(reached) + salt, answered, sizes)), ()
         reached = [
             _advanced(steps, next(replies)) if isinstance(last, Ask) else last
             for steps, last in zip(analyses, reached, strict=True)
         ]
     tables = (table if isinstance(last, Ask) else last for table, last in zip(running, reached, strict=True))
-    progress = Progress(sizes, sums, _asks(reached), tuple(tables))
+    progress = Progress(sizes, sums, _asks(reached) + salt, tuple(tables))
     return Progress.from_bytes(progress.to_bytes())  # the tables as every reader of a model has them
 
 

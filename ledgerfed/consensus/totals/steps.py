@@ -7,9 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Generator
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
-from ledgerfed.protocol.totals import Ask, FixedPlan
+from ledgerfed.protocol.totals import COUNT, Ask, FixedPlan, Quantity
+
+SALT: Final = "salt"
+SALT_BYTES: Final = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +27,14 @@ class Reply:
 
 
 Steps = Generator[Ask, Reply, dict[str, Any]]
+
+
+def salt_ask(analyses: int) -> Ask:
+    """Return the ask for secret bytes of each member, which belongs to none of so many analyses.
+
+    A model's hash is public. Without their total in the model, one could try counts until the hash fits.
+    """
+    return Ask(analyses, SALT, (Quantity(COUNT, SALT_BYTES, 1 << 10),))
 
 
 def fixed_steps(plan: FixedPlan) -> Steps:

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.membership.disclosure import DISCLOSURES
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.studies.genesis import planned_configuration
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.document import Record, unset, without_unset
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk_basis import require_decimal
 from ledgerfed.protocol.task import BUILT_IN
@@ -26,6 +27,7 @@ LEVELS: Final = {
     EPSILON: "secure aggregation with noise",
 }
 """The privacy modes in words, from the one that hides least."""
+_OF_A_PLAN: Final = ("min_cell", "round_to")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,7 +35,8 @@ class Outline(Record):
     """A study's `task` and its `privacy`, one of LEVELS; `epsilon` and `delta` are decimal texts.
 
     `cohort` is the least number of patients, rows or series that its rules put behind what is disclosed.
-    Whatever is not known without the task's code is None.
+    Whatever is not known without the task's code is None. Only a statistics plan without flags has
+    `min_cell` and `round_to`.
     """
 
     task: str
@@ -41,6 +44,8 @@ class Outline(Record):
     epsilon: str | None = None
     delta: str | None = None
     cohort: int | None = None
+    min_cell: int | None = None
+    round_to: int | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -50,12 +55,24 @@ class Outline(Record):
             if (text := getattr(self, name)) is not None and Decimal(require_decimal(name, text)) <= 0:
                 raise InvalidValueError(f"{name} is above zero, got {text}")
 
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object; earlier releases know no rule for a release."""
+        return without_unset(Record.document(self), _OF_A_PLAN)
+
+    @classmethod
+    def from_document(cls, document: object) -> Outline:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, **unset(document, _OF_A_PLAN))
+
     @classmethod
     def of(cls, config: FederationConfig) -> Outline:
         """Return the outline of a configuration."""
         task, cohort = config.task_name, DISCLOSURES[config.exchange].cohort(config)
         if config.privacy is None or (noise := config.privacy.noise) is None:
-            return cls(task=task, privacy=OPEN if config.privacy is None else SECURE_SUM, cohort=cohort)
+            found = cls(task=task, privacy=OPEN if config.privacy is None else SECURE_SUM, cohort=cohort)
+            plan = config.plan
+            is_released = isinstance(plan, AnalysisPlan) and not plan.has_flags
+            return replace(found, **{key: getattr(plan, key) for key in _OF_A_PLAN}) if is_released else found
         return cls(task=task, privacy=EPSILON, epsilon=noise.epsilon, delta=noise.delta, cohort=cohort)
 
     @classmethod

@@ -22,10 +22,11 @@ from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueErro
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.membership.studies.outline import EPSILON, LEVELS, Outline, decimal_text
 from ledgerfed.membership.task import task_names
+from ledgerfed.protocol.analysis_plan import MAX_MIN_CELL
 from ledgerfed.protocol.charter import FEWEST_IN_STUDY, MOST_INVITED
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.privacy import OPEN
-from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.protocol.task import CONSORTIUM, STATISTICS
 from ledgerfed.store.study_folders import consortium_home
 
 FILE: Final = "policy.toml"
@@ -44,7 +45,13 @@ EXAMPLE: Final = """\
 
 # The least cohort that a study's rules must put behind what is disclosed: its min_cell, min_cases,
 # min_units or min_series. Open statistics and networks have none. Studies with epsilon need none.
+# A min_cell limits only what is released: members of a study see every count, however small.
 # min_cohort = 5
+
+# The least rule by which statistics are released, hidden or open: smaller counts are redacted,
+# and the others are rounded to a multiple of round_to.
+# min_cell = 10
+# round_to = 5
 
 # The least number of patients, machines or series that this site brings to a study.
 # min_patients = 50
@@ -56,7 +63,9 @@ EXAMPLE: Final = """\
 # Studies without noise have no epsilon, and this limit does not refuse them: privacy = "epsilon" does.
 # max_epsilon = 8
 """
+_OF_A_RELEASE: Final = ("min_cell", "round_to")
 _COUNTS: Final = {"min_cohort": 1 << 30, "min_patients": 1 << 30, "min_partners": MOST_INVITED - 1}
+_COUNTS.update(dict.fromkeys(_OF_A_RELEASE, MAX_MIN_CELL))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,6 +78,8 @@ class Policy:
     min_patients: int = 0
     min_partners: int = 0
     max_epsilon: Decimal | None = None
+    min_cell: int = 0
+    round_to: int = 0
 
     @property
     def least_members(self) -> int:
@@ -88,6 +99,10 @@ class Policy:
             yield (
                 f"its least cohort is {study.cohort}, and this site asks for {self.min_cohort} (min_cohort)"
             )
+        for key in _OF_A_RELEASE if study.task == STATISTICS and study.cohort is not None else ():
+            if (found := getattr(study, key) or 1) < (least := getattr(self, key)):
+                has = f"releases with {key} = {found}" if study.round_to else "has no rule for a release"
+                yield f"it {has}, and this site asks for {least} ({key})"
         if members <= self.min_partners:
             yield (
                 f"it has {members - 1} other {'site' if members == 2 else 'sites'}, and this site asks for "
@@ -129,6 +144,10 @@ class Policy:
             yield f"privacy: {_asked(self.privacy)}"
         if self.min_cohort:
             yield f"min_cohort: a study without noise has a least cohort of {self.min_cohort} or more"
+        if self.min_cell:
+            yield f"min_cell: released statistics have no count below {self.min_cell}"
+        if self.round_to:
+            yield f"round_to: released statistics round their counts to {self.round_to} or more"
         if self.min_patients:
             yield f"min_patients: this site brings {self.min_patients} or more patients, machines or series"
         if self.min_partners:

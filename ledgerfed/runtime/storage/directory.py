@@ -39,6 +39,8 @@ BASIS, ENCODINGS = "basis.json", "encodings"
 CLIENT_LOG: Final = "client.log"
 """What the member's client prints."""
 LOCK: Final = "member.lock"
+MIN_CELL_ACCEPTED: Final = "min_cell.accepted"
+"""It exists unless the site may have relied on an earlier meaning (`runtime.studies.min_cell`)."""
 SEED_FILE: Final = "seed"
 """Marks the directory of a demonstration, and begins with the seed of its keys."""
 FIRST_PORT, LAST_PORT = 9100, 30_000
@@ -182,6 +184,7 @@ def own_signer(home: Path) -> Signer:
             fresh, draft = secrets.token_hex(32), home / f".{PASSWORD}"
             write_whole(draft, f"{fresh}\n".encode(), private=True)
             write_keystore(key, os.urandom(32), fresh)
+            write_whole(home / MIN_CELL_ACCEPTED, b"")
         if not password.exists():  # only now: a password without its key tells that the key was lost
             replace_file(home / f".{PASSWORD}", password)
             sync_directory(home)

@@ -264,7 +264,9 @@ def answer_study(
     record, me, exposes = _named(book, name), signer.address, _exposed(file, expose)
     _require_invited(record, me)
     if {*exposes} - {me}:
-        raise InvalidValueError(f"a site that takes no part can only --expose itself, got {', '.join(expose)}")
+        raise InvalidValueError(
+            f"a site that takes no part can only --expose itself, got {', '.join(expose)}"
+        )
     if stance is Stance.APPROVE:
         raise InvalidValueError("an approval needs the site's files; call `approve_study`")
     if stance is not Stance.CLOSE:

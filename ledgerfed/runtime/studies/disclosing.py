@@ -23,7 +23,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise_budget import LIMITS
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import caveats, planned_caveats
-from ledgerfed.protocol.task import BUILT_IN
+from ledgerfed.protocol.task import BUILT_IN, STATISTICS
 from ledgerfed.runtime.storage.directory import JOINED, founded
 from ledgerfed.runtime.task import task_for
 
@@ -32,6 +32,11 @@ _NO_BOUND: Final = (
     "Treat {}, results and audit bundles as personal data"
 )
 _UNREVIEWED: Final = "the composition of secure aggregation has no proof, and has had no outside review"
+_STEERING: Final = (
+    "a member that sends false sums can steer a fit and read single patients of other sites. Tolerating a "
+    "faulty member protects the record, not privacy: approve only with members that you have a data-sharing "
+    "agreement with"
+)
 _FOR_GOOD: Final = (
     "what has been sent stays with its readers, also if this site leaves or a patient withdraws"
 )
@@ -227,7 +232,15 @@ def _insiders(configs: Sequence[FederationConfig]) -> Iterator[Reader]:
         if_small = f"; {_colluders(fewest)}, if the study starts with its fewest members" * (fewest < most)
         yield Reader("colluders", _colluders(most), f"this site's own updates{if_small}")
         what = "every sum, who took part in it, and the results; no share"
-    yield Reader("auditors", "whoever gets an audit bundle or a reader key from a member", what)
+    if configs[0].task_name != STATISTICS:
+        yield Reader("auditors", "whoever gets an audit bundle or a reader key from a member", what)
+        return
+    yield Reader(
+        "auditors", "whoever gets an audit bundle, or a reader key for exact totals, from a member", what
+    )
+    yield Reader(
+        "public", "readers of a released table, and of any other key", "redacted and rounded results"
+    )
 
 
 def _colluders(count: int) -> str:
@@ -255,6 +268,7 @@ def _limits(outline: Outline) -> Iterator[str]:
         yield "a plug-in's code runs with the node's rights; ledgerfed cannot check what it reads or sends"
     if outline.epsilon is None:
         yield _NO_BOUND.format("updates" if outline.privacy == OPEN else "sums")
+        yield _STEERING
     else:
         yield from (limit[0].lower() + limit[1:].removesuffix(".") for limit in LIMITS)
     if outline.privacy != OPEN:

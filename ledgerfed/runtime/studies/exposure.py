@@ -120,7 +120,9 @@ class Exposures:
             if len(exposed) > MOST_EXPOSED or not own.meets(theirs):
                 continue
             for site in sorted(exposed - allowing - _allowing(record)):
-                if awaited := tuple(one for one in members if one != site and site not in _named(record, one)):
+                if awaited := tuple(
+                    one for one in members if one != site and site not in _named(record, one)
+                ):
                     yield name, site, awaited
 
     def _rosters(
@@ -161,7 +163,10 @@ def _members(record: StudyRecord) -> tuple[bytes, ...]:
 
 def _exposed(members: _Members, own: Outline, others: _Members, theirs: Outline) -> _Members:
     """Return the sites whose hidden figures are in one of two totals, and are not known from the other."""
-    hidden = (members if own.privacy != OPEN else frozenset(), others if theirs.privacy != OPEN else frozenset())
+    hidden = (
+        members if own.privacy != OPEN else frozenset(),
+        others if theirs.privacy != OPEN else frozenset(),
+    )
     return (hidden[0] - others) | (hidden[1] - members)
 
 
@@ -171,7 +176,9 @@ def _named(record: StudyRecord, member: bytes) -> tuple[bytes, ...]:
 
 def _restarting(record: StudyRecord) -> _Members:
     approvals = () if record.start is None else record.start.start.approvals
-    return frozenset(one.answer.author for one in approvals if one.answer.stake and one.answer.stake.allows_restart)
+    return frozenset(
+        one.answer.author for one in approvals if one.answer.stake and one.answer.stake.allows_restart
+    )
 
 
 def _allowing(record: StudyRecord) -> _Members:

@@ -5,7 +5,8 @@ Rules:
 - a study that breaks one gets no updates and no scores, and gets them again once it breaks none. The site
   stays a member, since only its operator can leave. A damaged policy counts as broken;
 - before its first sum, a study also waits until every site that it would expose is provided for
-  (`runtime.studies.exposure`). It gets nothing while its task would use a patient who has withdrawn;
+  (`runtime.studies.exposure`), and until the site knows what `min_cell` means now. It gets nothing while its
+  task would use a patient who has withdrawn;
 - patients are recorded when the node starts, and when a table has changed. A directory without studies and
   without a policy records none.
 """
@@ -30,6 +31,7 @@ from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.inputs import file_stamp
 from ledgerfed.runtime.storage.patient_record import read_patients, record_path, record_paths, record_patients
+from ledgerfed.runtime.studies import min_cell
 from ledgerfed.runtime.studies.exposure import Exposure, Exposures
 from ledgerfed.runtime.studies.overlap import overlap_of, site_studies
 from ledgerfed.runtime.studies.site_view import withdrawn_among
@@ -76,6 +78,8 @@ class SiteLimits:
             self._record(config, record)
             objections = [*self._objections(config, members, record)]
             others = [*self._withdrawn(), *map(str, () if has_begun else self._exposed(record))]
+            if not objections and not has_begun and self._awaits_notice(config):
+                return min_cell.HELD
         except LedgerFedError as error:
             return f"this site sends nothing until its limits can be checked: {error}"
         if not objections:
@@ -102,6 +106,11 @@ class SiteLimits:
         if self._failure is not None and (has_budget or (policy.min_patients and self._count is None)):
             raise ConfigurationError(self._failure)
         yield from policy.own_objections(self._count, self._joint(outline, record) if has_budget else None)
+
+    def _awaits_notice(self, config: FederationConfig) -> bool:
+        if Outline.of(config).round_to is None or min_cell.is_accepted(self._home):
+            return False
+        return min_cell.is_awaited(self._home, self._read_policy(), site_studies(self._home, self._address))
 
     def _exposed(self, record: StudyRecord | None) -> list[Exposure]:
         if record is not None and (seen := [*self._book.read().values()]) != self._found[0]:

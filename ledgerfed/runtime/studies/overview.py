@@ -51,7 +51,8 @@ class Part(StrEnum):
 class Reply:
     """An invited `member`'s `part`, with the Unix `time` and the `reason` of its newest answer.
 
-    `least` is the fewest members for which its approval holds, and `size` its public bound on its rows.
+    `least` is the fewest members for which its approval holds, and `size` its public bound on its rows. It
+    accepts that the study `exposes` these members.
     """
 
     member: str
@@ -61,6 +62,7 @@ class Reply:
     least: int | None = None
     size: int | None = None
     votes_to_close: bool = False
+    exposes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -245,7 +247,8 @@ def _reply(record: StudyRecord, member: bytes, names: Mapping[bytes, str]) -> Re
     answer = newest.answer
     least = answer.least if answer.stance is Stance.APPROVE else None
     size = None if answer.stake is None else answer.stake.size
-    return replace(reply, time=answer.time, reason=answer.reason, least=least, size=size)
+    exposes = tuple(names.get(one, to_hex(one)) for one in answer.exposes)
+    return replace(reply, time=answer.time, reason=answer.reason, least=least, size=size, exposes=exposes)
 
 
 def _detail(record: StudyRecord, part: Part, answers: tuple[Reply, ...], file: FederationFile) -> str:

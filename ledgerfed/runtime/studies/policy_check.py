@@ -12,6 +12,8 @@ from ledgerfed.membership.studies.outline import Outline
 from ledgerfed.membership.studies.policy import Policy, policy_path, read_policy
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import founded, require_home
+from ledgerfed.runtime.storage.patient_record import read_patients
+from ledgerfed.runtime.studies import min_cell
 from ledgerfed.runtime.studies.overlap import SiteStudy, Standing, overlap_of, site_studies
 from ledgerfed.runtime.studies.site_view import present_patients
 from ledgerfed.tables.source import Source
@@ -19,11 +21,15 @@ from ledgerfed.tables.source import Source
 
 @dataclass(frozen=True, slots=True)
 class PolicyCheck:
-    """The `policy` at `path`, None without a file; and the site's `studies`, with the limits they break."""
+    """The `policy` at `path`, None without a file; and the site's `studies`, with the limits they break.
+
+    `notice` is what the operator has yet to accept, if anything.
+    """
 
     path: Path
     policy: Policy | None
     studies: tuple[tuple[SiteStudy, tuple[str, ...]], ...]
+    notice: str | None = None
 
     def lines(self) -> list[str]:
         """Return it in words."""
@@ -35,7 +41,7 @@ class PolicyCheck:
         for study, objections in self.studies:
             then = "gets no more data" if study.has_spent else "gets no data"
             found += [f"  {study}", *(f"    {then}: {line}" for line in objections)]
-        return found
+        return found if self.notice is None else [*found, f"{self.notice}. {min_cell.REMEDY}"]
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -43,6 +49,7 @@ class PolicyCheck:
             "file": str(self.path),
             "policy": None if self.policy is None else self.policy.document(),
             "studies": [study.document() | {"objections": [*against]} for study, against in self.studies],
+            "notice": self.notice,
         }
 
 
@@ -52,7 +59,8 @@ def check_policy(directory: Path) -> PolicyCheck:
     book, path, policy = StudyBook(directory), policy_path(directory), read_policy(directory)
     studies = () if founded(book.home) is None else site_studies(book.home)
     found = tuple((one, tuple(_objections(policy, book, one, studies))) for one in studies)
-    return PolicyCheck(path, policy if path.exists() else None, found)
+    notice = min_cell.NOTICE if min_cell.is_awaited(book.home, policy, studies) else None
+    return PolicyCheck(path, policy if path.exists() else None, found, notice)
 
 
 def _objections(
@@ -73,3 +81,5 @@ def _objections(
     if (patients := present_patients(study, CallbackReporter(lambda _: None))) is not None:
         overlap = overlap_of([one for one in studies if one is not study], outline, patients, Source(""))
         yield from policy.own_objections(patients.count, overlap.joint_epsilon)
+    elif (kept := read_patients(study.path)) is not None:  # its rows are fixed
+        yield from policy.own_objections(len(kept.marks), None)

@@ -30,6 +30,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage import member_record
 from ledgerfed.runtime.storage.directory import founded, own_signer, remembered, require_founded
 from ledgerfed.runtime.storage.patient_record import record_path, record_patients
+from ledgerfed.runtime.studies import min_cell
 from ledgerfed.runtime.studies.condition import study_condition
 from ledgerfed.runtime.studies.disclosing import may_load
 from ledgerfed.runtime.studies.exposure import Exposure, Exposures
@@ -68,7 +69,7 @@ class SiteView:
     """The `overlap` of a study with the site's others, and the site's `objections` to it.
 
     Its approval would hold for a study of at `least` so many members. The study gets no data while it has
-    `exposures`; `if_declined` are those that this site's absence would add.
+    `exposures`, or a `notice` to accept; `if_declined` are the exposures that this site's absence would add.
     """
 
     overlap: Overlap
@@ -76,6 +77,7 @@ class SiteView:
     least: int
     exposures: tuple[Exposure, ...] = ()
     if_declined: tuple[Exposure, ...] = ()
+    notice: str | None = None
 
     def lines(self) -> list[str]:
         """Return it in words."""
@@ -83,12 +85,14 @@ class SiteView:
         waits = ["As the answers stand, no node sends anything:", *(f"  {one}" for one in self.exposures)]
         absent = ["If this site declines, the others wait:", *(f"  {one}" for one in self.if_declined)]
         parts = (against, self.objections), (waits, self.exposures), (absent, self.if_declined)
-        return [*self.overlap.lines(), *(line for lines, found in parts if found for line in lines)]
+        said = (line for lines, found in parts if found for line in lines)
+        return [*self.overlap.lines(), *said, *filter(None, [self.notice])]
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
         found = {"overlap": self.overlap.document(), "objections": [*self.objections], "least": self.least}
-        return found | {key: [*map(asdict, getattr(self, key))] for key in ("exposures", "if_declined")}
+        exposed = {key: [*map(asdict, getattr(self, key))] for key in ("exposures", "if_declined")}
+        return found | exposed | {"notice": self.notice}
 
 
 def site_view(home: Path, name: str, brought: Brought | None, tell: Reporter) -> SiteView:
@@ -142,7 +146,7 @@ def present_patients(study: SiteStudy, tell: Reporter) -> Patients | None:
 
 
 def withdrawn_among(home: Path, patients: Patients) -> Iterator[str]:
-    """Yield an objection if a task would use patients who have withdrawn; the built-in ones leave them out."""
+    """Yield an objection if a task would use patients who have withdrawn; built-in ones leave them out."""
     from ledgerfed.runtime.storage.withdrawal_record import read_record  # not at a node's start
 
     if gone := int(read_record(home).withdrawn.among(patients.names).sum()):
@@ -161,8 +165,7 @@ def require_allowed(home: Path, name: str, outline: Outline, members: int) -> No
 def admitted(
     proposal: StudyProposal, config: FederationConfig, site: Site, *, has_started: bool = False
 ) -> Iterator[None]:
-    """Record the patients that a site brings, and let the task fix them; its
-    approval is signed within the `with` statement.
+    """Record and fix the patients that a site brings; its approval is signed within the `with` statement.
 
     Raises:
         ConflictError: the study or the data are against the site's policy, or a patient has withdrawn.
@@ -175,6 +178,10 @@ def admitted(
     with locked(home / LOCK):
         view = _view(home, proposal, read_policy(home), outline, patients, site.source, site.tell)
         _refuse(home, proposal.name, view.objections)
+        if view.notice is not None:
+            site.tell.once("note", view.notice)
+        elif outline.round_to is not None:  # a policy that is written later has the present meaning in mind
+            min_cell.accept(home)
         if has_started and path.exists() and task.has_fixed_rows(site):
             yield
             return
@@ -214,7 +221,13 @@ def _view(
     if patients is not _NOT_GIVEN:
         objections += policy.own_objections(patients.count, overlap.joint_epsilon)
     objections += withdrawn_among(home, patients)
-    return SiteView(overlap=overlap, objections=tuple(objections), least=policy.least_members)
+    is_held = outline.round_to is not None and min_cell.is_awaited(home, policy, others)
+    return SiteView(
+        overlap=overlap,
+        objections=tuple(objections),
+        least=policy.least_members,
+        notice=min_cell.HELD if is_held else None,
+    )
 
 
 def _brought(

@@ -36,7 +36,7 @@ def reads(basis: Basis) -> tuple[Read, ...]:
 
 
 def patients(site: Site, basis: Basis) -> Patients:
-    """Return the member's series, each of which may be a patient, but the withdrawn; raises as `read_member`."""
+    """Return the series that are not withdrawn, of which each may be a patient; raises as `read_member`."""
     from ledgerfed.tasks.table_patients import named_patients
 
     rows = read_member(site.source, basis)

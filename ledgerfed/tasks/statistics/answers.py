@@ -6,8 +6,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 import numpy as np
 
@@ -33,7 +33,7 @@ from ledgerfed.tasks.statistics.rows import Rows
 
 
 class SiteAnswers:
-    """The `Answers` of one site; `secret` keys its flags.
+    """The `Answers` of one site; `secret` keys its salt and its flags.
 
     Raises:
         InvalidValueError: the plan's terms or guards do not follow from its formulas.
@@ -64,10 +64,15 @@ class SiteAnswers:
         name = plan.analyses[ask.analysis].name
         raise InvalidValueError(f"the analysis {name!r} has no step {ask.step!r}; upgrade ledgerfed")
 
+    def pull(self, index: int, table: Mapping[str, Any]) -> Floats:
+        """Return how far the site pulls each slope of a fit that stands, in standard errors; nobody asks."""
+        (found,) = self.answer(Ask(index, "pull", (), tuple(table["influence"])))
+        return np.array(found)
+
     def _design(self, index: int, fit: Regression) -> Design:
         if index not in self._designs:
             codebook = {variable.name: variable for variable in self._plan.variables}
-            described = self._plan.describe
+            described = self._plan.describe if self._plan.has_flags else None
             model = model_of(fit.formula, fit.family, fit.event, codebook=codebook, described=described)
             self._designs[index] = design_of(model, self._rows, codebook)
         return self._designs[index]
@@ -76,6 +81,11 @@ class SiteAnswers:
 def _guards(fit: Regression, design: Design, numbers: Floats) -> Sums:
     del fit, numbers
     return [design.guarded, [len(design.z), design.left_out]]
+
+
+def _first(fit: Regression, design: Design, numbers: Floats) -> Sums:
+    matrix = (_matrix if fit.family == COX else _products)(fit, design, numbers)
+    return [*matrix, [*design.guarded, len(design.z), design.left_out]]
 
 
 def _products(fit: Regression, design: Design, numbers: Floats) -> Sums:
@@ -114,6 +124,7 @@ def _pull(fit: Regression, design: Design, numbers: Floats) -> Sums:
 
 
 _FIT_STEPS: Final = {
+    "first": _first,
     "guards": _guards,
     "products": _products,
     "start": _start,

@@ -17,7 +17,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, POISSON, Describe, Term
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, parse
-from ledgerfed.tasks.statistics.guards import Guard, guards_of
+from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
 from ledgerfed.tasks.statistics.levels import no_and_yes
 from ledgerfed.tasks.statistics.rows import Rows, numbers_of
 from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns, indicator, numeric_term
@@ -45,6 +45,7 @@ class Model:
     response: DesignColumn
     columns: tuple[DesignColumn, ...]
     guards: tuple[Guard, ...]
+    cross_table: tuple[Guard, ...]
     uses: tuple[str, ...]
 
 
@@ -52,7 +53,7 @@ class Model:
 class Design:
     """A site's n complete rows: the scaled matrix `z` [n, d], the response `y` [n], and the `outcome` [n].
 
-    The outcome is in the user's units. `guarded` counts the rows of each guard.
+    The outcome is in the user's units. `guarded` counts the rows of each guard, and of the cross table.
     """
 
     z: Floats
@@ -63,9 +64,13 @@ class Design:
 
 
 def model_of(
-    text: str, family: str, event: str | None, *, codebook: Codebook, described: Sequence[Describe]
+    text: str, family: str, event: str | None, *, codebook: Codebook, described: Sequence[Describe] | None
 ) -> Model:
-    """Return the model of a formula; InvalidValueError: it is none, or does not fit the codebook."""
+    """Return the model of a formula; only a plan with flags gives what it has `described`.
+
+    Raises:
+        InvalidValueError: it is none, or does not fit the codebook.
+    """
     formula = parse(text)
     outcome = _outcome(formula, family, codebook)
     if event in formula.columns:
@@ -75,8 +80,10 @@ def model_of(
         )
     response = outcome if event is None else event_column(event, codebook, "an event")
     columns = design_columns(formula, codebook, intercept=family != COX)
-    guards = guards_of(family, formula, response, columns, codebook=codebook, described=described)
-    return Model(family, outcome, response, columns, guards, (*formula.columns, *filter(None, [event])))
+    guards = guards_of(family, formula, response, columns, codebook=codebook, described=described or ())
+    cells = cross_table_of(family, formula, response, codebook) if described is None else ()
+    uses = (*formula.columns, *filter(None, [event]))
+    return Model(family, outcome, response, columns, guards, cells, uses)
 
 
 def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
@@ -97,7 +104,7 @@ def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
         z=z,
         y=_scaled(y, model.response.term) if model.family == GAUSSIAN else y,
         outcome=complete.column(model.outcome),
-        guarded=tuple(map(complete.count, model.guards)),
+        guarded=tuple(map(complete.count, (*model.guards, *model.cross_table))),
         left_out=len(rows) - len(z),
     )
 

@@ -1,12 +1,10 @@
-"""The sets of rows whose sizes a regression's matrices would open, and that must not be small.
+"""The sets of rows whose sizes a regression shows. None may be empty, nor small if the model is released.
 
 In their order:
 1. the events and the rows without one; of a numeric outcome, the rows off each end of its range;
 2. each level of each category, and each cell of an interaction of categories;
 3. for each numeric term, the rows above its low and those below its high, since a term may have two values;
-4. each cell of a cross table that the plan describes, if both of its columns are in the model.
-
-Censored patients are not guarded (docs/explanation/privacy.md).
+4. in a plan with flags, each cell of a cross table that it describes, if both columns are in the model.
 """
 
 from __future__ import annotations
@@ -57,9 +55,27 @@ def guards_of(
     return tuple(dict.fromkeys(guards))
 
 
+def cross_table_of(
+    family: str, formula: Formula, response: DesignColumn, codebook: Codebook
+) -> tuple[Guard, ...]:
+    """Return the cells that follow from the coefficients of categories alone on a binary outcome."""
+    has_numbers = not all(is_category(factor, codebook) for term in formula.terms for factor in term)
+    if family == COX or has_numbers or not _is_binary(family, response):
+        return ()
+    return tuple(
+        Guard(f"{fate.name} among the {cell.name}", cell.levels, fate.above, fate.below)
+        for term in sorted(formula.terms, key=len)
+        for cell in _cells([codebook[factor.column] for factor in term])
+        for fate in _of_response(family, response)
+    )
+
+
+def _is_binary(family: str, response: DesignColumn) -> bool:
+    return family in (BINOMIAL, COX) or (response.term.low, response.term.high) == (0, MILLION)
+
+
 def _of_response(family: str, response: DesignColumn) -> Iterator[Guard]:
-    is_binary = (response.term.low, response.term.high) == (0, MILLION)
-    if family not in (BINOMIAL, COX) and not is_binary:
+    if not _is_binary(family, response):
         above, below = _off_ends(response)
         yield from (above, below) if family == GAUSSIAN else (above,)
         return

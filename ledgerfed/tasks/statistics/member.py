@@ -10,6 +10,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.measures.study import RUNNING, Shown, shown_tables
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.tasks.statistics.pulls import with_own_pulls
 from ledgerfed.tasks.statistics.results import StatisticsResult, result_of
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals
 
@@ -47,7 +48,8 @@ class StatisticsMember(WithoutWithdrawals):
             model = self._model()
         except NotFoundError:  # no sum is certified yet, so every analysis is running
             model = file.config.genesis_model()
-        return shown_tables(file.config, model, dict(enumerate(file.names)))
+        tables = shown_tables(file.config, model, dict(enumerate(file.names)))
+        return with_own_pulls(tables, self.directory)
 
     def __repr__(self) -> str:
         return f"StatisticsMember({str(self.directory)!r}, status={self.status})"

@@ -10,14 +10,15 @@ from typing import Any, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.founder_file import Lines, setting_lines
 from ledgerfed.membership.modality_tables import spelled, toml_key
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan
 from ledgerfed.tasks.statistics.planning import make_plan
 
-KEYS: Final = ("min_cell", "rows_per_column", "columns", "analysis")
-_CONTROLS: Final = {
-    "min_cell": "a cell with fewer rows in all is merged with another before its count is summed",
+CONTROLS: Final = {
+    "min_cell": "smaller counts are redacted in what is released; members see them all",
+    "round_to": "released counts are rounded to a multiple of it",
     "rows_per_column": "a model needs so many complete rows for each of its terms",
 }
+KEYS: Final = (*CONTROLS, "columns", "analysis")
 _CODEBOOK: Final = """
 # The codebook: a range or levels for each column that an analysis uses. All members and auditors read it, so
 # take them from the study's protocol, not from your data. A value outside them stops its site: be generous.
@@ -67,6 +68,7 @@ class WrittenPlan:
     """
 
     min_cell: Any = 5
+    round_to: Any = ROUND_TO
     rows_per_column: Any = 10
     columns: Mapping[str, Any] = field(default_factory=dict)
     analysis: Sequence[Any] = ()
@@ -84,7 +86,7 @@ class WrittenPlan:
         if not isinstance(written.analysis, list | tuple):
             raise InvalidValueError("each analysis begins with the line [[analysis]], in double brackets")
         for table in (written.columns, *written.analysis):
-            for key in _CONTROLS:
+            for key in CONTROLS:
                 if isinstance(table, Mapping) and isinstance(table.get(key), int):
                     raise InvalidValueError(f"{key} holds for the whole plan; move it above the first table")
         return written
@@ -93,13 +95,11 @@ class WrittenPlan:
         """Return the plan that members get; InvalidValueError: it has a mistake."""
         if not self.analysis:
             raise InvalidValueError("the plan has no analysis yet; fill in [columns] and an [[analysis]]")
-        return make_plan(
-            self.analysis, self.columns, min_cell=self.min_cell, rows_per_column=self.rows_per_column
-        )
+        return make_plan(self.analysis, self.columns, **{key: getattr(self, key) for key in CONTROLS})
 
     def lines(self) -> Lines:
         """Return the plan's lines of a new `federation.toml`; without analyses, a template."""
-        controls = setting_lines({key: getattr(self, key) for key in _CONTROLS}, _CONTROLS)
+        controls = setting_lines({key: getattr(self, key) for key in CONTROLS}, CONTROLS)
         return Lines(model="", least=controls, tables="".join(self._tables()))
 
     def _tables(self) -> Iterator[str]:

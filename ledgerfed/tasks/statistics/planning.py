@@ -20,6 +20,7 @@ from ledgerfed.protocol.analysis_plan import (
     MAX_MIN_CELL,
     MAX_TIME_BINS,
     POISSON,
+    ROUND_TO,
     AnalysisPlan,
     Curves,
     Describe,
@@ -58,23 +59,26 @@ def make_plan(
     columns: Mapping[str, Mapping[str, Any]],
     *,
     min_cell: int = 5,
+    round_to: int | None = ROUND_TO,
     rows_per_column: int = 10,
 ) -> AnalysisPlan:
     """Return the plan of `[[analysis]]` tables and a codebook `[columns]`, as in docs/how-to/statistics.md.
 
+    Without `round_to` it is the plan with flags that a study founded under rules 7 has.
     Raises:
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.
     """
     codebook, entries = codebook_of(columns), _named(analyses)
     describe, curves, regressions = list[Describe](), list[Curves](), list[Regression]()
+    described = describe if round_to is None else None
     for name, entry in sorted(entries.items(), key=lambda item: item[1]["kind"] != "describe"):
-        with _about(name):  # tables come first, as the guards of a regression depend on them
+        with _about(name):  # tables come first, as with flags the guards of a regression depend on them
             if entry["kind"] == "describe":
                 describe.append(_describe(name, entry, codebook))
             elif entry["kind"] == "kaplan_meier":
                 curves.append(_curves(name, entry, codebook))
             else:
-                regressions.append(_regression(name, entry, codebook, describe))
+                regressions.append(_regression(name, entry, codebook, described))
     used = {name for table in describe for name in (*table.columns, table.by)}
     used |= {name for one in curves for name in (one.time, one.event, one.by)}
     used |= {name for fit in regressions for name in (*parse(fit.formula).columns, fit.event)}
@@ -85,8 +89,10 @@ def make_plan(
         describe=tuple(describe),
         curves=tuple(curves),
         regressions=tuple(regressions),
+        round_to=None if round_to is None else _whole("round_to", round_to, MAX_MIN_CELL, least=1),
     )
     require_within_limits(plan)
+    _require_rounding(plan)
     return plan
 
 
@@ -94,12 +100,13 @@ def require_derivable(plan: AnalysisPlan) -> None:
     """Refuse another organisation's plan unless `make_plan` gives the same for its formulas and codebook.
 
     Verifiers read terms and guards, and people read the formula. So a plan with other terms would compute
-    what nobody has agreed to, and one with fewer guards would open small cells.
+    what nobody has agreed to, and one with fewer guards would release small cells.
 
     Raises:
         InvalidValueError: it differs.
     """
     require_within_limits(plan)
+    _require_rounding(plan)
     codebook = {variable.name: variable for variable in plan.variables}
     for variable in plan.variables:
         require_consistent(variable)
@@ -113,8 +120,16 @@ def require_derivable(plan: AnalysisPlan) -> None:
         given = {"family": fit.family} if fit.has_intercept else {"event": fit.event}
         with _about(fit.name):
             entry = {"kind": fit.kind, "formula": fit.formula, **given}
-            if _regression(fit.name, entry, codebook, plan.describe) != fit:
+            if _regression(fit.name, entry, codebook, plan.describe if plan.has_flags else None) != fit:
                 raise InvalidValueError(f"its terms or guards do not follow from {fit.formula!r}; {_AGAIN}")
+
+
+def _require_rounding(plan: AnalysisPlan) -> None:
+    if plan.round_to is not None and plan.round_to < (least := min(plan.min_cell, ROUND_TO)):
+        raise InvalidValueError(
+            f"with round_to = {plan.round_to}, a group's size less its other cells gives a redacted count "
+            f"back; set it to {least} or more, or set min_cell = 0 to release exact counts"
+        )
 
 
 def _named(analyses: object) -> dict[str, _Entry]:
@@ -187,7 +202,9 @@ def _chosen_edges(given: object, time: str, high: int) -> list[int]:
     return edges
 
 
-def _regression(name: str, entry: _Entry, codebook: Codebook, described: Sequence[Describe]) -> Regression:
+def _regression(
+    name: str, entry: _Entry, codebook: Codebook, described: Sequence[Describe] | None
+) -> Regression:
     formula, is_cox = _text(entry, "formula"), entry["kind"] == COX
     family, event = (COX, _text(entry, "event")) if is_cox else (entry.get("family", GAUSSIAN), None)
     if not is_cox and not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
@@ -201,6 +218,7 @@ def _regression(name: str, entry: _Entry, codebook: Codebook, described: Sequenc
         event=event,
         terms=tuple(column.term for column in model.columns),
         guards=tuple(guard.name for guard in model.guards),
+        cross_table=tuple(cell.name for cell in model.cross_table),
     )
 
 
@@ -220,7 +238,7 @@ def _text(entry: _Entry, key: str) -> str:
     return text
 
 
-def _whole(name: str, value: object, most: int) -> int:
-    if isinstance(value, bool) or not isinstance(value, Integral) or not 0 <= int(value) <= most:
-        raise InvalidValueError(f"{name} is a whole number from 0 to {most:,}, got {value!r:.80}")
+def _whole(name: str, value: object, most: int, least: int = 0) -> int:
+    if isinstance(value, bool) or not isinstance(value, Integral) or not least <= int(value) <= most:
+        raise InvalidValueError(f"{name} is a whole number from {least} to {most:,}, got {value!r:.80}")
     return int(value)

@@ -17,7 +17,7 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import without_middle
 from ledgerfed.measures.study import Shown
 from ledgerfed.measures.study_fits import RATIOS
-from ledgerfed.measures.study_text import basis_of, by_group, grid_of
+from ledgerfed.measures.study_text import basis_of, by_group, count_text, grid_of, marking_of
 from ledgerfed.protocol.analysis_plan import INTERCEPT, Curves, Regression
 
 _LONGEST, _LONGEST_TITLE = 42, 90
@@ -48,7 +48,7 @@ def curves_figure(shown: Shown) -> Figure:
         chart.plot(times, survival, color=f"C{k}", marker=".", markersize=4)
         chart.fill_between(times, low, high, color=f"C{k}", alpha=0.18, linewidth=0)
         for at in _spread(times, last):
-            below.text(times[at], k, f"{rows[at]['at_risk']:,}", ha="center", va="center", color=f"C{k}")
+            below.text(times[at], k, count_text(rows[at]["at_risk"]), ha="center", va="center", color=f"C{k}")
     for text in chart.legend(chart.lines, [*map(label, groups)], frameon=False).get_texts():
         text.set(**style)
     chart.set_title(label(shown.title, _LONGEST_TITLE), loc="left", **style)
@@ -59,7 +59,7 @@ def curves_figure(shown: Shown) -> Figure:
     _name_rows(below, [*map(label, groups)], style)
     below.tick_params(bottom=False, labelbottom=False, pad=14)
     below.spines[:].set_visible(False)
-    figure.supxlabel(basis_of(shown), fontsize=9)
+    figure.supxlabel(f"{basis_of(shown)}\n{marking_of(shown)}", fontsize=9)
     return figure
 
 
@@ -81,6 +81,7 @@ def forest_figure(shown: Shown) -> Figure:
     _name_rows(chart, [label(row["term"]) for row in rows], style)
     _name_rows(chart.twinx(), texts, style)
     chart.set_xlabel(f"{ratio or 'coefficient'}, with 95 % interval. {basis_of(shown)}")
+    figure.supxlabel(marking_of(shown), fontsize=9)
     figure.suptitle(label(shown.title, _LONGEST_TITLE), **style)
     return figure
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from math import nan
 from numbers import Real
 from pathlib import Path
 from statistics import NormalDist
-from typing import IO, TYPE_CHECKING, Any, Final
+from typing import IO, TYPE_CHECKING, Any, Final, Self
 
 import numpy as np
 import pandas as pd
@@ -16,6 +17,7 @@ from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.measures.study import RUNNING, Shown
 from ledgerfed.measures.study_csv import csv_of
 from ledgerfed.measures.study_curves import LogRank
+from ledgerfed.measures.study_release import released
 from ledgerfed.measures.study_text import summary_lines
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -49,7 +51,7 @@ class Simulated:
 
 @dataclass(frozen=True, eq=False, repr=False)
 class StatisticsResult:
-    """One finished analysis.
+    """One finished analysis, exact and for members only; `release()` gives what may be published.
 
     Of a simulation, `codebook` has the ranges and levels that it used, and `workspace` is where its ledger
     is, if it had one. Only a simulation has `members`, `model_hash`, `verdicts` and `rounds`; the result of a
@@ -75,7 +77,7 @@ class StatisticsResult:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """What was left out, merged or binned, and which members pull hard."""
+        """What was left out, binned, redacted or rounded, and whether a pull is large."""
         return self._shown.notes
 
     @property
@@ -85,8 +87,13 @@ class StatisticsResult:
 
     @property
     def left_out(self) -> int:
-        """The number of rows that were left out as incomplete."""
-        return int(self._shown.table["left_out"])
+        """The number of rows that were left out as incomplete; 0 if that is redacted."""
+        return int(self._shown.table["left_out"] or 0)
+
+    @property
+    def is_released(self) -> bool:
+        """Whether it has passed the disclosure control, and is meant for others than the members."""
+        return self._shown.is_released
 
     @property
     def members(self) -> tuple[str, ...]:
@@ -105,6 +112,17 @@ class StatisticsResult:
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds: how many were admitted, who was rejected, and the totals' hash."""
         return round_table(self._simulation().decided, self.members)
+
+    def release(self) -> Self:
+        """Return the result for publication, with small counts redacted and the others rounded.
+
+        Raises:
+            FitError: it rests on too few rows to be released.
+        """
+        shown = released(self._shown)
+        if shown.problem is not None:
+            raise FitError(shown.problem)
+        return replace(self, _shown=shown)
 
     def summary(self) -> Summary:
         """Return the table as journals print it, with its notes."""
@@ -130,6 +148,7 @@ class Description(StatisticsResult):
     def crosstab(self, column: str) -> pd.DataFrame:
         """Return the counts of a categorical column, with a row for each level and a column for each group.
 
+        A redacted count is NaN.
         Raises:
             InvalidValueError: the table shows no levels of that column.
         """
@@ -140,7 +159,11 @@ class Description(StatisticsResult):
                 f"this table shows no levels of {column!r}; choose a categorical column of it: {shown}"
             )
         names, groups = own["level"].unique(), own["group"]
-        counts = own["count"].to_numpy(np.int64).reshape(len(names), -1)
+        counts = (
+            own["count"]
+            .to_numpy(np.float64 if own["count"].isna().any() else np.int64)
+            .reshape(len(names), -1)
+        )
         return pd.DataFrame(counts, pd.Index(names, name=column), [*groups[: counts.shape[1]]])
 
 
@@ -190,13 +213,16 @@ class RegressionResult(StatisticsResult):
 
     @property
     def pulls(self) -> pd.Series:
-        """Each member's proved bound on how far it pulls any coefficient, in whole standard errors."""
+        """How far members pull any coefficient, in standard errors and rounded up.
+
+        A node has only its own member's. A simulation has all, and so has a study under rules 7.
+        """
         return pd.Series(dict(self._shown.pulls), dtype=np.int64, name="pull")
 
     @property
     def unexplained(self) -> float:
-        """The largest total of the members' pulls on a coefficient; true pulls add up to zero."""
-        return float(self._shown.table["unexplained"])
+        """The largest total of all members' pulls on a coefficient, about 0; NaN unless all are known."""
+        return nan if self._shown.unexplained is None else self._shown.unexplained
 
     @property
     def converged(self) -> bool:
@@ -221,7 +247,13 @@ class RegressionResult(StatisticsResult):
         return pd.DataFrame({0: self.params - half, 1: self.params + half})
 
     def cov_params(self) -> pd.DataFrame:
-        """Return the covariance matrix of the coefficients."""
+        """Return the covariance matrix of the coefficients, which can show single patients.
+
+        Raises:
+            NotFoundError: the result is released.
+        """
+        if self.is_released:
+            raise NotFoundError("a released model has no covariance matrix; a member's own result has it")
         terms = self.params.index
         matrix = np.zeros((len(terms), len(terms)))
         upper = np.triu_indices(len(terms))

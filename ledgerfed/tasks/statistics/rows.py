@@ -90,7 +90,9 @@ class Rows:
             with path.open("rb") as file, np.load(file, allow_pickle=False) as stored:
                 about = json.loads(stored["about"].tobytes())
                 values = dict(zip(about["names"], stored["values"], strict=True))
-            return cls(values, tuple(about["notes"]), tuple(about.get("ids", ()))), bytes.fromhex(about["secret"])
+            return cls(values, tuple(about["notes"]), tuple(about.get("ids", ()))), bytes.fromhex(
+                about["secret"]
+            )
         except (OSError, ValueError, KeyError, TypeError, EOFError, zipfile.BadZipFile) as error:
             raise StoreError(
                 f"{path} cannot be read as this member's rows ({error}); restore it from a backup"

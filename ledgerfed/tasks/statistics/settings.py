@@ -5,13 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import ClassVar, Self
+from typing import Any, ClassVar, Final, Self
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.measures.study_words import release_in_words
 from ledgerfed.membership.sum_plan import SumSettings
 from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Variable, read_plan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.protocol.versions import RULES_8
+
+_RULES: Final = "rules"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,6 +30,19 @@ class StatisticsSettings(SumSettings):
         if self.plan is None:
             raise InvalidValueError(f"{self.name!r} has no plan yet; its founder must write one")
         return self.plan
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object; by its key `rules`, a release without them knows that it must upgrade."""
+        is_later = self.plan is not None and not self.plan.has_flags
+        return SumSettings.document(self) | ({_RULES: RULES_8.version} if is_later else {})
+
+    @classmethod
+    def unknown_keys(cls, document: object) -> list[str]:
+        return super(StatisticsSettings, cls).unknown_keys(_without_rules(document))
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        return super(StatisticsSettings, cls).from_document(_without_rules(document))
 
     def basis(self) -> bytes:
         return self.require_plan().to_bytes()
@@ -56,7 +73,10 @@ def variable_in_words(variable: Variable) -> str:
 
 def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     """Yield what a plan's controls promise of the totals."""
-    if plan.min_cell > 1:
+    if not plan.has_flags:
+        yield "members and holders of an audit bundle see exact totals, however few rows stand behind them"
+        yield release_in_words(plan)
+    elif plan.min_cell > 1:
         yield f"cells of fewer than {plan.min_cell} rows are merged before their counts are summed (min_cell)"
     else:
         yield f"cells are not merged, so a total can stand for a single row (min_cell is {plan.min_cell})"
@@ -69,7 +89,14 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     words |= {f"times of {one.name}": ", ".join(map(_number, one.edges[1:])) for one in plan.curves}
     for one in plan.variables:
         words[f"column {one.name}"] = "; ".join([*_values(one), *["skewed"] * one.skewed])
-    return words | {"min_cell": str(plan.min_cell), "rows_per_column": str(plan.rows_per_column)}
+    controls = {"min_cell": plan.min_cell, "round_to": plan.round_to, "rows_per_column": plan.rows_per_column}
+    return words | {key: str(value) for key, value in controls.items() if value is not None}
+
+
+def _without_rules(document: object) -> object:
+    if isinstance(document, dict) and document.get(_RULES) == RULES_8.version:
+        return {key: value for key, value in document.items() if key != _RULES}
+    return document
 
 
 def _grouped(by: str | None) -> str:

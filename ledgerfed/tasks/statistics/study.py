@@ -4,13 +4,13 @@ Rules:
 - each call runs a plan of one analysis, in the integers that nodes send. Cryptography and chain are left out
   unless there is a `workspace`, and the result is the same;
 - a member's secret follows from its name and its rows, so a call that is repeated gives the same result;
-- calls do not guard each other: two results on nearly the same rows can show a row by difference.
+- two results on nearly the same rows can show a row by difference; the later one has a note on that.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from difflib import get_close_matches
 from itertools import count
 from pathlib import Path
@@ -20,10 +20,10 @@ import narwhals as nw
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.measures.study import shown_tables
+from ledgerfed.measures.study import shown_tables, with_neighbours
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.membership.sum_plan import sum_configuration
-from ledgerfed.protocol.analysis_plan import GAUSSIAN, AnalysisPlan
+from ledgerfed.protocol.analysis_plan import GAUSSIAN, ROUND_TO, AnalysisPlan
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.small_federation import caveats
@@ -42,7 +42,9 @@ from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
+from ledgerfed.tasks.statistics.plan_file import CONTROLS
 from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.pulls import with_pulls
 from ledgerfed.tasks.statistics.results import (
     Description,
     RegressionResult,
@@ -66,6 +68,7 @@ def simulate_statistics(
     privacy: str = SECURE_SUM,
     columns: Mapping[str, Mapping[str, Any]] | None = None,
     min_cell: int = 5,
+    round_to: int = ROUND_TO,
     rows_per_column: int = 10,
     workspace: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
@@ -77,7 +80,8 @@ def simulate_statistics(
         privacy: "secure-sum" opens only the totals; with "open", every member's own figures are public.
         columns: the codebook, such as {"age": {"range": [18, 110]}, "arm": {"levels": ["a", "b"]}}. What
             it leaves out is derived from the frame.
-        min_cell: no count below it is opened; 0 turns the control off.
+        min_cell: a result's `release()` redacts smaller counts; 0 redacts none.
+        round_to: it rounds the other counts to a multiple of this.
         rows_per_column: a model needs so many complete rows for each of its terms.
         workspace: a new directory. Each analysis then runs among nodes on a chain, with the cryptography, in
             a folder of its own there, for `ledgerfed results`, `serve` and `audit`.
@@ -103,6 +107,7 @@ def simulate_statistics(
     return Study(
         privacy=privacy,
         min_cell=min_cell,
+        round_to=round_to or 0,
         rows_per_column=rows_per_column,
         _table=table,
         _members=_members_of(table[member_col], MOST_MEMBERS if home is None else MOST_FOUNDERS),
@@ -123,11 +128,13 @@ class Study:
     privacy: str
     min_cell: int
     rows_per_column: int
+    round_to: int = ROUND_TO
     _table: nw.DataFrame[Any]
     _members: Mapping[str, Integers]
     _columns: Mapping[str, Mapping[str, Any]]
     _directory: Path | None
     _on_progress: Callable[[str], None] | None
+    _rows_used: dict[str, int] = field(default_factory=dict)
 
     def __repr__(self) -> str:
         return f"<study of {len(self._members)} members: {len(self._table)} rows, {self.privacy}>"
@@ -168,10 +175,12 @@ class Study:
         if keys.get("time") in derived and "times" in keys:
             derived[keys["time"]] = reaching(derived[keys["time"]], keys["times"])
         codebook = {name: derived[name] if name in derived else self._columns[name] for name in uses}
-        plan = make_plan([analysis], codebook, min_cell=self.min_cell, rows_per_column=self.rows_per_column)
+        plan = make_plan([analysis], codebook, **{key: getattr(self, key) for key in CONTROLS})
         rows = rows_of({name: column.cells for name, column in read.items()}, plan, place="the table")
         sites = {name: rows[own] for name, own in self._members.items()}
-        run, workspace = self._run_of(plan, sites), self._workspace(kind)
+        secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
+        answers = {name: SiteAnswers(plan, own, secrets[name]) for name, own in sites.items()}
+        run, workspace = self._run_of(plan, sites, answers), self._workspace(kind)
         with progress_bar(None, self._on_progress) as tell:
             played = play_task(
                 run,
@@ -183,6 +192,9 @@ class Study:
             )
         self._require_answers(played)
         [shown] = shown_tables(run.config, played.model, dict(enumerate(self.members)))
+        shown = with_neighbours(with_pulls(shown, answers, are_all=True), self._rows_used)
+        if shown.rows and shown.rows_used is not None:
+            self._rows_used[shown.title] = shown.rows_used
         of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
         notes = (*rows.notes, *shown.notes, *of_levels, *_note_on(derived), *caveats(run.config))
         shown = replace(shown, notes=notes)
@@ -192,7 +204,9 @@ class Study:
             warn(["the fit has not fully converged; its `notes` say more"])
         return result
 
-    def _run_of(self, plan: AnalysisPlan, sites: Mapping[str, Rows]) -> SumRun:
+    def _run_of(
+        self, plan: AnalysisPlan, sites: Mapping[str, Rows], answers: Mapping[str, SiteAnswers]
+    ) -> SumRun:
         """Return the members, each with its own rows, as a run of the plan."""
         config = sum_configuration(
             name=NAME,
@@ -201,8 +215,7 @@ class Study:
             stakes=[Stake(usual_size(len(own))) for own in sites.values()],
             hidden=self.privacy == SECURE_SUM,
         )
-        secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
-        return SumRun(config, [AnsweringTask(SiteAnswers(plan, sites[n], secrets[n])) for n in sites])
+        return SumRun(config, [*map(AnsweringTask, answers.values())])
 
     def _workspace(self, kind: str) -> Path | None:
         """Return the first of `glm`, `glm-2`, … that the directory lacks; None without a workspace."""

@@ -6,15 +6,16 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
-from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Variable
-from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.protocol.analysis_plan import ROUND_TO, Analysis, AnalysisPlan, Curves, Describe, Variable
+from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
 from ledgerfed.tasks.statistics.variables import written
 
 
 def as_written(plan: AnalysisPlan) -> WrittenPlan:
-    """Return what `finished` turns into this plan."""
+    """Return what `finished` turns into this plan, or into the same without flags."""
     return WrittenPlan(
         min_cell=plan.min_cell,
+        round_to=plan.round_to or ROUND_TO,
         rows_per_column=plan.rows_per_column,
         columns={variable.name: _column(variable) for variable in plan.variables},
         analysis=[*map(_analysis, plan.analyses)],
@@ -26,7 +27,7 @@ def with_changes(earlier: WrittenPlan, document: dict[str, Any]) -> WrittenPlan:
 
     A column or an analysis replaces the one of its name. InvalidValueError: a part is misplaced.
     """
-    controls = {key: document[key] for key in ("min_cell", "rows_per_column") if key in document}
+    controls = {key: document[key] for key in CONTROLS if key in document}
     changes = WrittenPlan.taken_from(document)
     analyses, added = {one["name"]: one for one in earlier.analysis}, []
     for one in changes.analysis:

@@ -123,13 +123,14 @@ class MultiCentreStatistics(SummingTask):
         if file is None:
             _tell_plan(tell, settings.require_plan())
             return founder
-        if settings.basis() != file.config.basis:
+        bound, written = read_plan(file.config.basis), founder.plan
+        if bound != (replace(written, round_to=None).finished() if bound.has_flags else settings.plan):
             tell(
                 "note",
                 "the settings have another plan than the founding bound, which holds; a new plan needs a new "
                 "--dir",
             )
-        return replace(founder, decisions=replace(settings, plan=read_plan(file.config.basis)))
+        return replace(founder, decisions=replace(settings, plan=bound))
 
     def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
         site = founders_site(home, founder, tell)
@@ -201,7 +202,7 @@ def _tell_plan(tell: Reporter, plan: AnalysisPlan) -> None:
     for analysis in plan.analyses:
         tell("analysis", f"analysis {analysis_in_words(analysis)}", name=analysis.name)
     tell("codebook", f"the codebook has {', '.join(map(variable_in_words, plan.variables))}")
-    controls = {"min_cell": plan.min_cell, "rows_per_column": plan.rows_per_column}
+    controls = {"min_cell": plan.min_cell, "round_to": plan.round_to, "rows_per_column": plan.rows_per_column}
     tell("disclosure", "; ".join(disclosure_in_words(plan)), **controls)
 
 

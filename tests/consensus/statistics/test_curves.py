@@ -1,4 +1,4 @@
-"""Each group's own time bins: what they open, how far they reach, and that both verifiers agree on them."""
+"""Each group's own time bins under flags: what they open, how far they reach, and that verifiers agree."""
 
 from __future__ import annotations
 
@@ -43,7 +43,8 @@ def frame():
 
 
 def plan_of(*analyses, **codebook):
-    return make_plan([{"name": f"a{k}", **one} for k, one in enumerate(analyses)], CODEBOOK | codebook)
+    named = [{"name": f"a{k}", **one} for k, one in enumerate(analyses)]
+    return make_plan(named, CODEBOOK | codebook, round_to=None)
 
 
 def exactly(plan, frame, change=lambda totals: totals):

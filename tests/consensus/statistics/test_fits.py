@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -47,7 +49,6 @@ def test_strong_effects_skewed_covariates_and_a_rare_level_give_the_pooled_fit(f
     assert (table["status"], table["rows"]) == ("done", 800)
     assert table["sums"] <= 10
     assert max(case.errors(table)) < 0.01
-    assert float(table["unexplained"]) < 0.01
 
 
 @pytest.mark.parametrize(("family", "matrices"), [("gaussian", 1), ("binomial", 2), ("cox", 2)])
@@ -96,7 +97,7 @@ def test_a_covariate_that_splits_the_outcomes_is_named_as_separation():
 def test_a_term_that_the_others_explain_is_named(family):
     frame = case_of(family).frame
     table = table_of(Case(family, frame.assign(x4=frame.x1 / 7 - 3 * frame.x2)))
-    assert (table["status"], table["about"], table["sums"]) == ("collinear", "x4", 2)
+    assert (table["status"], table["about"], table["sums"]) == ("collinear", "x4", 1)
 
 
 def test_a_linear_model_without_residuals_says_so():
@@ -105,11 +106,11 @@ def test_a_linear_model_without_residuals_says_so():
     assert (table["status"], table["about"]) == ("collinear", "y")
 
 
-def test_too_few_rows_or_events_open_no_matrix():
+def test_too_few_rows_or_no_events_end_a_fit_after_its_first_sum():
     frame = case_of("binomial").frame
     few, eventless = table_of(Case("binomial", frame[:49])), table_of(Case("binomial", frame.assign(y=0)))
-    assert (few["status"], few["rows"], few["matrices"]) == ("too-many-columns", 49, 0)
-    assert (eventless["status"], eventless["about"], eventless["matrices"]) == ("too-few", "events", 0)
+    assert (few["status"], few["rows"], few["sums"]) == ("too-many-columns", 49, 1)
+    assert (eventless["status"], eventless["about"], eventless["sums"]) == ("too-few", "events", 1)
 
 
 @pytest.mark.slow
@@ -120,3 +121,18 @@ def test_forty_terms_give_the_pooled_fit(family):
     case, table = next(pair for pair in tables if pair[1]["status"] != "separation")
     assert table["status"] == "done"
     assert max(case.errors(table)) < 0.01
+
+
+@pytest.mark.parametrize("seed", [0, 1])
+def test_a_steep_fit_with_a_maximum_is_not_called_separation(seed):
+    rng = np.random.default_rng(seed)
+    x = rng.lognormal(0, 0.5, (600, 3))
+    y = rng.random(600) < 1 / (1 + np.exp(-(x - 1) @ [16, 10, 5]))
+    frame = pd.DataFrame(
+        {"site": np.arange(600) % 5, "x0": x[:, 0], "x1": x[:, 1], "x2": x[:, 2], "y": y * 1}
+    )
+    case = Case("binomial", frame)
+    table = table_of(case)
+    assert table["status"] == "done"
+    assert max(case.errors(table)) < 0.01
+    assert run_plan(replace(case.plan(), round_to=None), frame).tables[0]["status"] != "done"

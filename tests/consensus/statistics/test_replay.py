@@ -80,13 +80,14 @@ def test_the_second_verifier_finds_them_too(name):
 @pytest.mark.slow_after_first
 @pytest.mark.ci
 @pytest.mark.parametrize("index", range(len(PLAN.analyses)), ids=[one.name for one in PLAN.analyses])
-def test_any_bounded_totals_end_in_the_same_table_within_ten_sums(index):
+@pytest.mark.parametrize("round_to", [5, None])
+def test_any_bounded_totals_end_in_the_same_table_within_ten_sums(index, round_to):
     reply_to, ends = partial(arbitrary, rng=Random(index)), Counter()
     for _ in range(150):
-        table, asks = played(PLAN, reply_to, index)
+        table, asks = played(replace(PLAN, round_to=round_to), reply_to, index)
         assert len(asks) <= 10
         ends[table["status"]] += 1
-    assert {"too-few", "inconsistent"} <= ends.keys()
+    assert {"inconsistent", *["too-few"] * (index > 1 or not round_to)} <= ends.keys()
     assert index == 0 or ends["done"] + ends["no-convergence"]
 
 

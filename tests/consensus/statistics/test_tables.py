@@ -20,6 +20,7 @@ CODEBOOK = {
     "month": {"range": [0, 12]},
     "dead": {"levels": ["0", "1"]},
 }
+TABLE_ONE = {"kind": "describe", "columns": ["age", "cost", "crp", "flag", "grade"], "by": "arm"}
 CURVES = {"kind": "kaplan_meier", "time": "month", "event": "dead", "by": "arm", "times": [*range(1, 13)]}
 
 
@@ -47,9 +48,7 @@ def run_of(frame, analysis, **terms):
 
 @pytest.fixture(scope="module")
 def described(frame):
-    return run_of(
-        frame, {"kind": "describe", "columns": ["age", "cost", "crp", "flag", "grade"], "by": "arm"}
-    )
+    return run_of(frame, TABLE_ONE)
 
 
 @pytest.mark.parametrize(("place", "tolerance"), [(0, 0.03), (1, 0.03), (2, 0.08)])
@@ -65,7 +64,17 @@ def test_moments_are_the_pooled_ones_and_quartiles_near_them(frame, described, p
     assert [*map(float, column["quartiles"][-1])] == pytest.approx(quartiles, rel=tolerance)
 
 
-def test_a_small_cell_is_merged_or_withheld_and_never_opened(described):
+def test_small_cells_and_groups_are_counted_exactly_in_one_sum(frame, described):
+    *_, flag, grade = described.tables[0]["columns"]
+    grouped = frame.dropna(subset="arm")
+    assert grade["counts"][-1] == grouped.grade.value_counts().sort_index().tolist()
+    assert (flag["counts"][-1][-1], len(described.history)) == (grouped.flag.sum(), 2)
+    few = frame[(frame.arm != "b") | (frame.groupby("arm").cumcount() < 4)]
+    assert run_of(few, CURVES).tables[0]["at_risk"][1][0] == 4
+
+
+def test_with_flags_a_small_cell_is_merged_or_withheld_and_never_opened(frame):
+    described = run_of(frame, TABLE_ONE, round_to=None)
     *_, flag, grade = described.tables[0]["columns"]
     assert flag == {"name": "flag", "withheld": True, "cell_of": [], "counts": [], "missing": []}
     assert grade["cell_of"] == [0, 1, 1, 2]
@@ -78,12 +87,12 @@ def test_a_small_cell_is_merged_or_withheld_and_never_opened(described):
 
 @pytest.mark.parametrize("analysis", [{"kind": "describe", "columns": ["age"], "by": "arm"}, CURVES])
 def test_a_small_group_ends_an_analysis_after_the_flags(frame, analysis):
-    run = run_of(frame[(frame.arm != "b") | (frame.groupby("arm").cumcount() < 4)], analysis)
+    run = run_of(frame[(frame.arm != "b") | (frame.groupby("arm").cumcount() < 4)], analysis, round_to=None)
     assert (run.tables[0]["status"], run.tables[0]["about"], len(run.history)) == ("too-few", "arm = b", 2)
 
 
 def test_on_whole_months_curves_and_log_rank_test_are_exact(frame):
-    [table], rows = run_of(frame, CURVES, min_cell=0).tables, frame.dropna(subset="arm")
+    [table], rows = run_of(frame, CURVES).tables, frame.dropna(subset="arm")
     for k, (_, own) in enumerate(rows.groupby("arm")):
         pooled, survival = SurvfuncRight(own.month, own.dead), np.array(table["survival"][k], float)
         assert table["at_risk"][k] == pooled.n_risk.tolist()
@@ -95,11 +104,11 @@ def test_on_whole_months_curves_and_log_rank_test_are_exact(frame):
 
 def test_a_curve_ends_where_the_order_within_a_bin_would_matter(frame):
     earlier = frame.assign(month=frame.month - 0.25 * (frame.dead == 0))
-    [table] = run_of(earlier, CURVES, min_cell=0).tables
+    [table] = run_of(earlier, CURVES).tables
     assert [*map(len, table["survival"])] == [11] * 3
     assert [*map(len, table["events"])] == [12] * 3
 
 
 def test_an_empty_group_has_no_curve_and_no_test(frame):
-    [table] = run_of(frame[frame.arm != "c"], CURVES, min_cell=0).tables
+    [table] = run_of(frame[frame.arm != "c"], CURVES).tables
     assert (table["status"], table["survival"][2], table["chi2"]) == ("done", [], None)

@@ -68,7 +68,9 @@ def starting(session: Session) -> None:
         "study propose", "pair", "patients-north.csv", *plan, "--privacy", "open", "--least", 2, *NORTH
     )
     with session.start("up", *NORTH), session.start("up", *EAST) as partner:
-        partner.hear("proposed")
+        partner.hear("proposed")  # this may be of the study that was waiting
+        east = ledgerfed.consortium(session.folder / "east")
+        until(lambda: "pair" in east.studies, seconds=WAIT_SECONDS, pause=0.2)
         session.run("study approve", "pair", "patients-east.csv", "--yes", *EAST)
         study = ledgerfed.consortium(session.folder / "north").studies["pair"]
         until(lambda: len(study.status.members) == 2, seconds=WAIT_SECONDS, pause=0.2)

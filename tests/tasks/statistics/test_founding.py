@@ -204,7 +204,7 @@ def test_a_partner_hears_plan_terms_and_size_before_it_asks_and_the_approver_see
     before = [*heard][: [*heard].index("asked")]
     assert {"privacy", "analysis", "codebook", "disclosure", "size"} <= {*before}
     assert "table1: Table 1 of age, by arm" in heard["analysis"]
-    assert "fewer than 3 rows" in heard["disclosure"]
+    assert "counts below 3 are redacted" in heard["disclosure"]
     assert "your size is 16" in heard["size"]
     assert book.read()["south"].node.stake == Stake(16, allows_restart=True)
     approved = ok("approve", "south", "--yes", "--json")

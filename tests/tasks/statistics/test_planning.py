@@ -67,7 +67,7 @@ def test_time_bins_run_from_zero_to_the_end_of_the_range():
 
 
 def test_guards_cover_what_a_matrix_would_open():
-    plan = make_plan([glm("dead ~ smokes + arm"), TABLE], COLUMNS)
+    plan = make_plan([glm("dead ~ smokes + arm"), TABLE], COLUMNS, round_to=None)
     assert [guard.removeprefix("rows with ") for guard in plan.regressions[0].guards] == [
         *("events", "rows without an event", "arm = a", "arm = b", "smokes above 0", "smokes below 1"),
         *(f"dead = {dead} and arm = {arm}" for dead in "01" for arm in "ab"),
@@ -134,7 +134,7 @@ def test_a_wrong_entry_of_the_codebook_gets_one_line(entry, said):
 
 
 def test_a_plan_beyond_one_sum_is_refused():
-    columns = {f"x{n}": {"range": [0, 9]} for n in range(40)}
+    columns = {f"x{n}": {"range": [0, 9]} for n in range(60)}
     table = {"kind": "describe", "columns": [*columns], "by": "site"}
     with pytest.raises(InvalidValueError, match="numbers in one sum, and at most 16,384 fit"):
         make_plan([table], columns | {"site": {"levels": range(8)}})

@@ -10,6 +10,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+import statsmodels.formula.api as smf
 from support.command_line import PROGRAM
 from support.node_processes import Running, called
 from support.typed_federation import three_ports
@@ -22,12 +23,12 @@ FOUNDERS, SECONDS = ("north", "south", "east", "west"), 600
 PLAN = """\
 [columns]
 x = {range = [-10, 10]}
-y = {range = [-50, 50]}
+y = {levels = ["0", "1"]}
 [[analysis]]
 name = "line"
 kind = "glm"
 formula = "y ~ x"
-family = "gaussian"
+family = "binomial"
 """
 
 
@@ -45,7 +46,7 @@ def test_a_study_outlasts_a_lost_disk_and_gives_a_later_member_its_results(tmp_p
     monkeypatch.chdir(tmp_path)
     random = np.random.default_rng(0)
     pooled = pd.DataFrame({"site": np.repeat(FOUNDERS, 30), "x": random.normal(size=120)})
-    pooled["y"] = 2 * pooled["x"] + random.normal(size=120)
+    pooled["y"] = (pooled["x"] + random.logistic(size=120) > 0).astype(int)
     for name, own in pooled.groupby("site"):
         own.to_csv(f"{name}.csv", index=False)
     Path("plan.toml").write_text(PLAN)
@@ -90,8 +91,11 @@ def test_a_study_outlasts_a_lost_disk_and_gives_a_later_member_its_results(tmp_p
         )
         ok("audit", "export", "-o", "bundle.zip", "--dir", "north")
 
-    slope, intercept = np.polyfit(pooled["x"], pooled["y"], 1)
+    reference = smf.logit("y ~ x", pooled).fit(disp=False).params.tolist()
+    pulls = lf.simulate_statistics(pooled, "site").glm("y ~ x", family="binomial").pulls
     for name in nodes:
         fit = lf.open(name).results["line"]
-        assert (fit.nobs, [*fit.params]) == (120, pytest.approx([intercept, slope], rel=1e-6)), name
+        assert (fit.nobs, [*fit.params]) == (120, pytest.approx(reference, abs=1e-5)), name
+        if name != "west":
+            assert fit.pulls.to_dict() == pulls[pulls.index == name].to_dict()
     assert called("audit", "verify", "bundle.zip").code == 0

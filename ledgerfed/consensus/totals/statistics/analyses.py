@@ -8,7 +8,7 @@ from ledgerfed.consensus.totals.statistics.curves import curve_steps
 from ledgerfed.consensus.totals.statistics.describe import describe_steps
 from ledgerfed.consensus.totals.statistics.figures import RUNNING, Table
 from ledgerfed.consensus.totals.statistics.fits import fit_steps
-from ledgerfed.consensus.totals.steps import Reply, Steps
+from ledgerfed.consensus.totals.steps import Reply, Steps, salt_ask
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe
 from ledgerfed.protocol.totals import MAX_BLOCKS, MAX_NUMBERS, Ask, Quantity
@@ -51,9 +51,11 @@ def _steps(plan: AnalysisPlan, analysis: Analysis, index: int) -> Steps:
 
 
 def _widest_sums(plan: AnalysisPlan) -> list[list[Quantity]]:
-    """Return the first two sums if no cell is merged; later ones have fewer numbers, and few blocks."""
+    """Return the sums with the most numbers: the first, or with flags the first two if no cell is merged."""
     analyses = steps_of(plan)
     first = [*map(next, analyses)]
+    if not plan.has_flags:
+        return [[quantity for ask in (*first, salt_ask(len(first))) for quantity in ask.quantities]]
     second = [steps.send(_plenty(ask)) for steps, ask in zip(analyses, first, strict=True)]
     return [[quantity for ask in asks for quantity in ask.quantities] for asks in (first, second)]
 

@@ -1,4 +1,4 @@
-"""Which levels and bins are merged, so that no count below the least cell size is asked for.
+"""Which levels and bins a plan with flags merges, so that no count below the least cell size is asked for.
 
 Rules:
 - in Table 1, a level or a window of bins passes if its flag is raised in every group;

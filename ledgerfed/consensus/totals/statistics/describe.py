@@ -1,7 +1,8 @@
-"""Table 1 in two sums: flags that say which cells may be opened, and then their counts and moments.
+"""Table 1 in one sum: the count of each level and bin, and the moments of each numeric column.
 
 Rules:
-- a numeric column with fewer than two cells is withheld, since its mean could give a small count away;
+- a plan with flags first asks which cells may be opened, and merges the others. It withholds a numeric column
+  with fewer than two cells;
 - means and variances are exact fractions of the totals; quartiles are interpolated within their cells;
 - each list of a table has an entry for each group, and then one for all.
 """
@@ -37,16 +38,20 @@ _WINDOWS: Final = windows(HISTOGRAM_BINS)
 
 
 def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
-    """Ask for `cells` and `counts`, and return the table."""
+    """Ask for `counts`, after `cells` if the plan has flags, and return the table."""
     groups = plan.groups(analysis.by)
     variables = [plan.variable(name) for name in analysis.columns]
-    candidates = [1, *(len(_WINDOWS if one.is_numeric else one.levels) for one in variables)]
-    reply = yield Ask(index, "cells", tuple(Quantity(FLAG, groups * n, plan.min_cell) for n in candidates))
-    of_groups, *of_columns = reply.values
-    if not all(of_groups):
-        return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, of_groups.index(0)))
+    merged = [(one, tuple(range(HISTOGRAM_BINS if one.is_numeric else len(one.levels)))) for one in variables]
+    if plan.has_flags:
+        candidates = [1, *(len(_WINDOWS if one.is_numeric else one.levels) for one in variables)]
+        reply = yield Ask(
+            index, "cells", tuple(Quantity(FLAG, groups * n, plan.min_cell) for n in candidates)
+        )
+        of_groups, *of_columns = reply.values
+        if not all(of_groups):
+            return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, of_groups.index(0)))
+        merged = [(one, _cell_of(one, own, groups)) for one, own in zip(variables, of_columns, strict=True)]
 
-    merged = [(one, _cell_of(one, flags, groups)) for one, flags in zip(variables, of_columns, strict=True)]
     asked = [quantity for one, cell_of in merged for quantity in _quantities(one, cell_of, groups)]
     numbers = [str(number) for _, cell_of in merged for number in (len({*cell_of}), *cell_of)]
     reply = yield Ask(index, "counts", (Quantity(COUNT, groups + 1), *asked), tuple(numbers))

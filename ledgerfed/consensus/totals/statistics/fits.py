@@ -1,10 +1,12 @@
-"""A regression from its guards to its table: linear, logistic, Poisson, or Cox stratified by member.
+"""A regression from its first sum to its table: linear, logistic, Poisson, or Cox stratified by member.
 
 Rules:
-- no matrix is asked for unless every guard is raised, and there are enough complete rows for the terms;
+- the first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard has none, or
+  if the complete rows are too few for the terms;
 - a linear model is solved from the sum of products; the others start there, or at 0, and climb (`newton`);
-- a fit that stands closes with every member's pull on each slope, in standard errors;
-- members work in units that scale each range to [-1, 1]; the table is in the user's units.
+- members work in units that scale each range to [-1, 1]; the table is in the user's units. Its `influence`
+  lets each member compute its own pull;
+- a plan with flags spends a sum on flags before the first matrix, and one on the members' pulls at the end.
 """
 
 from __future__ import annotations
@@ -32,6 +34,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     Matrix,
     Vector,
     applied,
+    as_numbers,
     inner,
     inverse_of,
     least_pivot,
@@ -41,7 +44,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     triangle_size,
     widened,
 )
-from ledgerfed.consensus.totals.statistics.newton import Found, Search, is_plausible
+from ledgerfed.consensus.totals.statistics.newton import Found, Search, derivatives_of, is_plausible
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.statistics.user_units import in_user_units
 from ledgerfed.consensus.totals.steps import Reply, Steps
@@ -53,24 +56,40 @@ _Finding = Generator[Ask, Reply, Found]
 
 
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
-    """Ask for the sums of a regression, at most ten, and return its table."""
-    search = Search(analysis, index)
-    guards = [Quantity(FLAG, len(analysis.guards), max(1, plan.min_cell))] if analysis.guards else []
-    reply = yield from search.ask("guards", *guards, Quantity(COUNT, 2))
-    raised, (rows, left_out) = reply.values[0] if guards else (), reply.values[-1]
-    if min(rows, left_out) < 0:
+    """Ask for the sums of a regression, and return its table."""
+    search, width = Search(analysis, index, plan.has_flags), len(analysis.terms)
+    step, first, at = _first_matrix(analysis)
+    if plan.has_flags:
+        flags = [Quantity(FLAG, len(analysis.guards), max(1, plan.min_cell))] if analysis.guards else []
+        reply = yield from search.ask("guards", *flags, Quantity(COUNT, 2))
+        cells, (rows, left_out) = [*reply.values[0]] if flags else [], reply.values[-1]
+    else:
+        size = len(analysis.guards) + len(analysis.cross_table) + 2
+        counts = Quantity(COUNT, size, isqrt(size) + 1)
+        reply = yield from search.ask("first", *first, counts, at=at, has_matrix=True)
+        *cells, rows, left_out = reply.values[-1]
+    if min(*cells, rows, left_out) < 0:
         return _table(search, INCONSISTENT)
-    counted = {"rows": rows, "left_out": left_out}
-    if not all(raised):
-        return _table(search, TOO_FEW, analysis.guards[raised.index(0)]) | counted
-    width = len(analysis.terms)
+    counted: Table = {"rows": rows, "left_out": left_out} | ({} if plan.has_flags else {"cells": cells})
+    if not all(cells[: len(analysis.guards)]):
+        return _table(search, TOO_FEW, analysis.guards[cells.index(0)]) | counted
     if rows < max(plan.rows_per_column * width, width + 1):
         return _table(search, TOO_MANY_COLUMNS) | counted
 
-    found = yield from (_cox(search) if analysis.family == COX else _glm(search, rows))
+    if plan.has_flags:
+        reply = yield from search.ask(step, *first, at=at, has_matrix=True)
+    found = yield from (_cox(search, reply) if analysis.family == COX else _glm(search, reply, rows))
     about = "" if found.term is None else (*analysis.terms, analysis.outcome)[found.term].name
     closed = (yield from _closed(search, found)) if found.theta else {}
     return _table(search, found.status, about) | counted | closed
+
+
+def _first_matrix(analysis: Regression) -> tuple[str, tuple[Quantity, ...], Vector]:
+    """Return the step that gives a fit's first matrix, its quantities, and the coefficients there."""
+    width = len(analysis.terms)
+    if analysis.family == COX:
+        return "matrix", derivatives_of(analysis), [0] * width
+    return "products", (Quantity(REAL, triangle_size(width + 1), width + 1),), ()
 
 
 def _table(search: Search, status: str, about: str = "") -> Table:
@@ -82,10 +101,9 @@ def _table(search: Search, status: str, about: str = "") -> Table:
     }
 
 
-def _cox(search: Search) -> _Finding:
+def _cox(search: Search, reply: Reply) -> _Finding:
     terms = search.analysis.terms
     zero = [0] * len(terms)
-    reply = yield from search.derivatives(zero, has_matrix=True)
     (events,), matrix, point = reply.values[2], search.matrix_in(reply), search.point_in(reply, zero)
     if events < 1:
         return Found(INCONSISTENT)
@@ -95,10 +113,8 @@ def _cox(search: Search) -> _Finding:
     return replace((yield from search.climb(point, units)), events=events)
 
 
-def _glm(search: Search, rows: int) -> _Finding:
+def _glm(search: Search, reply: Reply, rows: int) -> _Finding:
     analysis, width = search.analysis, len(search.analysis.terms)
-    quantity = Quantity(REAL, triangle_size(width + 1), width + 1)
-    reply = yield from search.ask("products", quantity, has_matrix=True)
     *of_terms, (*with_outcome, squares) = symmetric(widened(reply.values[0]), width + 1)
     products = [row[:width] for row in of_terms]
     inverse = inverse_of(products)
@@ -163,18 +179,18 @@ def _start_at_the_counts(search: Search, added: int) -> Generator[Ask, Reply, Po
 
 
 def _closed(search: Search, found: Found) -> Steps:
-    """Ask for the pulls, and return the keys of a fit that stands."""
+    """Return the keys of a fit that stands; a plan with flags asks for the pulls first."""
     slopes = len(search.analysis.slopes)
     whitening: list[int] = []
     for j, row in [*enumerate(found.inverse)][-slopes:]:
         error = max(1, isqrt(found.dispersion * row[j]))
         whitening += (over(value, error) for value in row)
-    reply = yield from search.ask("pull", Quantity(PULL, slopes), at=[*found.theta, *whitening])
     params, covariance = in_user_units(search.analysis, found)
-    return {
-        "params": params,
-        "covariance": covariance,
-        "events": found.events,
+    table: Table = {"params": params, "covariance": covariance, "events": found.events}
+    if not search.has_flags:
+        return table | {"influence": [*as_numbers([*found.theta, *whitening])]}
+    reply = yield from search.ask("pull", Quantity(PULL, slopes), at=[*found.theta, *whitening])
+    return table | {
         "pulls": [max(votes, default=0) for votes in reply.declared],
         "unexplained": figure(max(map(abs, reply.values[0])), 1 << UNIT_BITS),
     }

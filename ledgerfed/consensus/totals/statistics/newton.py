@@ -1,4 +1,4 @@
-"""The maximum of a likelihood by Newton and BFGS steps, in at most nine sums of a plan.
+"""The maximum of a likelihood by Newton and BFGS steps, in a few sums of a plan.
 
 A matrix shows more about single rows than a gradient does, so an easy fit opens only a first and a last one.
 
@@ -36,12 +36,10 @@ from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, POISSON, Regression
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
 
-LAST_SUM: Final = 9
-"""The tenth is for the pulls."""
+STEPS: Final = 9
+"""The sums after the first matrix; a plan with flags has two fewer."""
 HELD_AT: Final = 16
 """Members hold a Poisson mean at so many times the largest outcome, and say so."""
-_FIRST_MATRIX: Final = 2
-"""The sum after the guards."""
 _LONGEST_STRIDE: Final = 2 * ONE
 _LARGEST: Final = ONE << 32
 """No honest coefficient comes near it."""
@@ -68,8 +66,19 @@ class Search:
 
     analysis: Regression
     index: int
+    has_flags: bool
     sums: int = 0
     matrices: int = 0
+
+    @property
+    def taken(self) -> int:
+        """The sums since the first matrix."""
+        return self.sums - 1 - self.has_flags
+
+    @property
+    def left(self) -> int:
+        """The sums that it may still ask for."""
+        return STEPS - 2 * self.has_flags - self.taken
 
     def ask(
         self, step: str, *quantities: Quantity, at: Vector = (), has_matrix: bool = False
@@ -81,7 +90,7 @@ class Search:
 
     def derivatives(self, theta: Vector, *, has_matrix: bool) -> Generator[Ask, Reply, Reply]:
         """Return the gradient at `theta`, and with it the matrix and the family's further number."""
-        quantities = _derivatives(self.analysis)
+        quantities = derivatives_of(self.analysis)
         if has_matrix:
             return (yield from self.ask("matrix", *quantities, at=theta, has_matrix=True))
         return (yield from self.ask("gradient", quantities[0], at=theta))
@@ -104,12 +113,12 @@ class Search:
         has_turned = False
         while True:
             step = units.step_from(point)
-            is_exact = point.is_exact and self.sums > _FIRST_MATRIX
+            is_exact = point.is_exact and self.taken > 0
             if is_exact and step.is_negligible:
                 return Found(DONE, theta=_moved(point.theta, step.change), inverse=point.inverse)
             if is_exact and exact_before is not None and step.runs_off(exact_before):
                 return Found(SEPARATION, step.term)
-            if self.sums == LAST_SUM:
+            if not self.left:
                 return _last(point, step, has_turned=has_turned)
             exact_before = step if is_exact else None
             after = yield from self._advance(point, step)
@@ -127,26 +136,26 @@ class Search:
             reply = yield from self.derivatives(theta, has_matrix=has_matrix)
             gradient = widened(reply.values[0])
             rise, fall = inner(point.gradient, change), -inner(gradient, change)
-            if not 0 < rise < fall or self.sums >= LAST_SUM - 1:
+            if not 0 < rise < fall or self.left <= 1:
                 break
             share = max(ONE >> 2, over(rise, rise + fall))
             change = [times(share, value) for value in change]
-            has_matrix = has_matrix or self.sums >= LAST_SUM - 2
+            has_matrix = has_matrix or self.left <= 2
         if has_matrix:
             return self.point_in(reply, theta)
         fallen = [old - new for old, new in zip(point.gradient, gradient, strict=True)]
         return Point(theta, gradient, updated_inverse(point.inverse, change, fallen), is_exact=False)
 
     def _shortened(self, step: Step) -> list[int]:
-        if self.analysis.family == COX and self.sums == _FIRST_MATRIX:
+        if self.analysis.family == COX and not self.taken:
             # At 0 the matrix has not yet met the far tail of a skewed covariate, and the step is too long.
             return [over(value, ONE + step.stride) for value in step.change]
         return [value * _LONGEST_STRIDE // max(step.stride, _LONGEST_STRIDE) for value in step.change]
 
     def _needs_matrix(self, step: Step) -> bool:
         """Return whether the next sum has the matrix."""
-        is_far = self.sums > _FIRST_MATRIX and step.stride > 8 * ONE >> self.sums
-        is_late = self.sums >= LAST_SUM - 2 or (self.sums == LAST_SUM - 3 and step.decrement > ONE >> 2)
+        is_far = self.taken > 0 and step.stride > 2 * ONE >> self.taken
+        is_late = self.left <= 2 or (self.left == 3 and step.decrement > ONE >> 2)
         return step.is_nearly_last or is_far or is_late
 
 
@@ -167,7 +176,7 @@ def _moved(theta: Vector, change: Vector) -> list[int]:
     return [old + value for old, value in zip(theta, change, strict=True)]
 
 
-def _derivatives(analysis: Regression) -> tuple[Quantity, ...]:
+def derivatives_of(analysis: Regression) -> tuple[Quantity, ...]:
     """Return the quantities of a `matrix`; a row of d scaled terms is at most isqrt(d) + 1 long."""
     width = len(analysis.terms)
     length, triangle = isqrt(width) + 1, triangle_size(width)

@@ -1,0 +1,40 @@
+"""How far a site pulls the coefficients of a fit. It computes that from its own rows, and tells nobody."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from math import ceil
+from pathlib import Path
+
+import numpy as np
+
+from ledgerfed.measures.study import Shown
+from ledgerfed.measures.study_fits import large_pulls
+from ledgerfed.runtime.storage.directory import own_signer, require_founded
+from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
+from ledgerfed.tasks.statistics.rows import Rows
+
+
+def with_pulls(shown: Shown, sites: Mapping[str, SiteAnswers], *, are_all: bool) -> Shown:
+    """Return a result with the pulls of the sites whose rows are here, rounded up; any other as it is."""
+    if "influence" not in shown.table or shown.plan is None:
+        return shown
+    index = [one.name for one in shown.plan.analyses].index(shown.name)
+    found = {name: site.pull(index, shown.table) for name, site in sites.items()}
+    pulls = {name: max(1, ceil(np.abs(pull).max())) for name, pull in found.items()}
+    total = float(np.abs(np.sum([*found.values()], axis=0)).max()) if are_all else None
+    large = (f"{note}. No other member sees this" if not are_all else note for note in large_pulls(pulls))
+    return replace(shown, pulls=pulls, unexplained=total, notes=(*shown.notes, *large))
+
+
+def with_own_pulls(tables: Sequence[Shown], home: Path) -> tuple[Shown, ...]:
+    """Return a study's results with the pull of the member whose directory is `home`, if it has rows."""
+    plan = next((one.plan for one in tables if "influence" in one.table), None)
+    if plan is None or not (home / SNAPSHOT).exists():
+        return tuple(tables)
+    file, address = require_founded(home), own_signer(home).address
+    own = SiteAnswers(plan, Rows.load(home / SNAPSHOT)[0], b"")
+    sites = {name: own for name, index in file.places.items() if file.addresses[index] == address}
+    return tuple(with_pulls(shown, sites, are_all=False) for shown in tables)

@@ -1,0 +1,87 @@
+"""A reader key gets statistics as they are released, and no path to an exact total, unless it says so."""
+
+import json
+import re
+import shutil
+
+import pytest
+from fastapi.testclient import TestClient
+from ledgerfed_api import Settings, create_app
+from ledgerfed_api.readers import admit
+from support.node_processes import called
+from support.shown_studies import ANALYSES, index, study_of, walk_of
+
+from ledgerfed.measures.study_text import NOT_FOR_PUBLICATION, RELEASED
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.totals import progress_of
+from ledgerfed.store.privacy import keep_private
+
+pytestmark = [pytest.mark.ci, pytest.mark.threat("T6")]
+
+
+@pytest.fixture(scope="module")
+def walk():
+    return walk_of(ANALYSES[:1], hidden=True).finish()
+
+
+@pytest.fixture
+def served(walk, tmp_path, empty_store):
+    """Returns a client elsewhere, the federation's path, and what issues a key for it."""
+    shutil.copytree(empty_store, tmp_path, dirs_exist_ok=True)
+    path = index(walk, tmp_path)
+    keep_private(tmp_path)
+
+    def issued(name, *words):
+        said = called("key", "reader", name, *words, "--dir", str(tmp_path)).out
+        return {"Authorization": re.search(r"Bearer [\w-]+", said)[0]}, said
+
+    with TestClient(create_app(Settings(workspace=tmp_path)), "http://10.0.0.1") as client:
+        yield client, path, issued
+
+
+def stage_four(client, path, key):
+    result = client.get(f"{path}/results/table1", headers=key).json()["result"]
+    return result["released"], result["rows"][-1][:4]
+
+
+def test_a_key_reads_released_tables_unless_it_is_issued_for_exact_totals_and_says_so(served, tmp_path):
+    client, path, issued = served
+    (outer, of_outer), (inner, of_inner) = issued("journal"), issued("auditor", "--exact")
+    assert ("only released tables" in of_outer, "is in the members' inner circle" in of_inner) == (True, True)
+    assert stage_four(client, path, outer) == (True, ["stage", "IV", "all", None])
+    earlier = {"Authorization": f"Bearer {admit(tmp_path, 'as release 2e47c226 stores it')}"}
+    for key in (inner, earlier):
+        assert stage_four(client, path, key) == (False, ["stage", "IV", "all", 2])
+        assert NOT_FOR_PUBLICATION in client.get("/results", headers=key).text.replace("&#39;", "'")
+        assert client.get(f"{path}/rounds/1/evidence", headers=key).status_code == 200
+    assert "stage,IV,all,,," in client.get(f"{path}/results/table1.csv", headers=outer).text
+    assert RELEASED in client.get("/results", headers=outer).text
+    refused = client.get(f"{path}/rounds/1/evidence", headers=outer)
+    assert (refused.status_code, "--exact" in refused.json()["detail"]) == (403, True)
+
+
+def test_no_route_gives_such_a_key_an_exact_total(served, walk):
+    client, path, issued = served
+    total = progress_of(walk.standing.model).sums[0].total
+    mean = study_of(walk).tables(str)["table1"].records()[0]["mean"]
+    exact = [str(max(total)), repr(mean)[:8], f"{mean:.4g} ("]
+    values = {"federation": path.rpartition("/")[2], "result_id": "table1", "ending": "csv", "name": "x"}
+    values["model_hash"] = to_hex(walk.standing.model.hash())
+    routes = [route for route in client.app.openapi()["paths"] if not route.endswith("/events")]
+
+    def leaking(key):
+        asked = (re.sub(r"{(\w+)}", lambda part: values.get(part[1], "1"), route) for route in routes)
+        answers = {one: client.get(one, headers=key) for one in asked}
+        assert sum(one.status_code == 200 for one in answers.values()) > 30
+        return {one.removeprefix(path) for one, got in answers.items() if any(x in got.text for x in exact)}
+
+    assert leaking(issued("auditor", "--exact")[0]) >= {
+        "/results",
+        "/results/table1.csv",
+        "/rounds/1/evidence",
+    }
+    assert leaking(issued("journal")[0]) == set()
+    assert (
+        "released:"
+        in json.loads((client.app.state.desk.settings.workspace / "readers.json").read_text())["journal"]
+    )
