@@ -117,6 +117,8 @@ def test_no_certified_round_is_lost_and_no_share_is_in_a_backup(nodes):
     for study in ("riders", "pair"):
         await_round(nodes, study, MEMBERS[study], after=0)
     studies.start(nodes, "hidden", "forecast", MEMBERS["hidden"], privacy="secure-sum")
+    nodes.nodes["south"].expect(lambda line: "from 'pair' would show" in line["detail"], SECONDS)
+    nodes.done("south", "study", "approve", "hidden", "--expose", "south", "--yes")
     shares = backed_up_with_shares(nodes, "east")
     with zipfile.ZipFile(nodes.root / "east.backup") as backup:
         files = {name: backup.read(name) for name in backup.namelist()}
