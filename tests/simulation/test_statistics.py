@@ -173,7 +173,7 @@ def test_on_a_ledger_each_analysis_leaves_a_workspace_and_gives_the_same_table(r
     pd.testing.assert_frame_equal(first.table, results[0].table, check_exact=True)
     assert (first.workspace.name, second.workspace.name) == ("describe", "describe-2")
     printed = CliRunner().invoke(app, ["results", "--dir", str(first.workspace)]).output
-    assert all(line in printed for line in first.summary().splitlines()[:-1])
+    assert all(line in printed for line in first.summary().splitlines() if "`codebook`" not in line)
     with pytest.raises(lf.ConfigurationError, match="is not empty"):
         study_of(workspace=tmp_path / "study")
 
