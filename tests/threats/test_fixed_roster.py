@@ -190,22 +190,19 @@ def test_t4_a_newton_point_that_is_off_by_its_last_bit_is_refused(refused):
 
 @pytest.mark.ci
 @pytest.mark.threat("T4")
-@pytest.mark.parametrize("key", ["params", "covariance", "pulls"])
+@pytest.mark.parametrize("key", ["params", "covariance", "influence"])
 def test_t4_a_final_table_with_two_figures_swapped_is_refused(refused, key):
     def swapped(progress):
         (table,) = progress.tables
         first, second, *others = table[key]
         assert (table["status"], progress.asks) == ("done", ())
-        lie = [first + 1, second] if key == "pulls" else [second, first]
-        return replace(progress, tables=({**table, key: [*lie, *others]},))
+        return replace(progress, tables=({**table, key: [second, first, *others]},))
 
     walk = study_walk("linear", hidden=False)
-    walk.run_sum()
-    walk.run_sum()
     walk.run_sum(outcome_lie=with_progress(swapped))
     assert refused(walk) == (
-        "round 3: the model is false: its tables do not follow from the totals",
-        "the tables in the model of round 3 do not replay",
+        "round 1: the model is false: its tables do not follow from the totals",
+        "the tables in the model of round 1 do not replay",
     )
 
 
