@@ -71,6 +71,7 @@ def _holds_what_can_be_traced(home, first, file):
     pd.testing.assert_frame_equal(pd.read_csv(file, parse_dates=["time"]), expected)
 
 
+@pytest.mark.slow
 def test_before_the_first_round_there_is_no_forecast_and_the_reason_is_said(tmp_path):
     ended = ledgerfed("forecast", "--dir", str(tmp_path))
     assert (ended.code, ended.out) == (4, "")

@@ -118,6 +118,7 @@ def test_a_founder_asks_the_members_over_their_network_and_a_liar_changes_nothin
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_a_founder_whose_members_never_come_back_waits_until_it_is_told_otherwise(
     lost: tuple[Path, bytes, list[ChainCopy]], capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -54,6 +54,7 @@ def test_ownership_changes_hands_in_two_steps(members: Federation) -> None:
     assert "the sender is not the owner" in refused.err
 
 
+@pytest.mark.slow
 def test_nobody_changes_a_federation_that_was_founded_closed(members: Federation) -> None:
     members.found(closed=True)
     assert not any(_ledger(members).owner())

@@ -12,6 +12,7 @@ from released.lister.session import CommandFailedError, Session
 
 SNAPSHOTS = {release: facts.promised(release) for release in facts.releases()}
 IN_CI = (
+    "tables",
     "demo",
     "keystores",
     "member",
