@@ -34,10 +34,15 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
     file = require_founded(workspace)
     report = verify_bundle(bundle, TrustInputs(file.genesis_transcript))
     name, study = file.names.__getitem__, report.study
+    results = [] if study is None else study.document(name)["results"]
+    for result in results:  # a new bundle has no pulls, but the demonstration has every clinic's rows
+        result["pulls"] = result["pulls"] or [
+            {"member": member, "bound": int(bound)} for member, bound in fit_cox(seed, None).pulls.items()
+        ]
     document = {
         "members": list(file.names),
         "rounds": [entry.document() for entry in report.rounds],
-        "results": [] if study is None else study.document(name)["results"],
+        "results": results,
         "bundle": str(bundle),
         "verified": report.passed,
     }

@@ -37,7 +37,7 @@ def trial_table(seed: int) -> pd.DataFrame:
     return follow_up.rename(columns={"ds": TIME, "y": EVENT}).merge(modalities["patients"]).merge(bilirubin)
 
 
-def fit_cox(seed: int, directory: Path) -> RegressionResult:
-    """Return the Cox model, fitted by nodes on a chain in `directory`/cox; the directory must be empty."""
+def fit_cox(seed: int, directory: Path | None) -> RegressionResult:
+    """Return the Cox model, fitted on a chain in an empty `directory`/cox, or without one in memory."""
     study = simulate_statistics(trial_table(seed), "clinic", columns=CODEBOOK, workspace=directory)
     return study.cox(FORMULA, event=EVENT)

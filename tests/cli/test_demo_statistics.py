@@ -19,7 +19,9 @@ def test_the_study_is_hidden_verified_and_told_again_from_its_bundle(tmp_path: P
     assert (ended.code, ended.document["verified"]) == (0, True), ended.err
     study, workspace = ended.document["statistics"], tmp_path / "w" / "statistics" / "cox"
     assert require_founded(workspace).config.privacy is not None
-    assert study["results"] == called("results", "--dir", str(workspace), "--json").document["results"]
+    (fit,) = study["results"]
+    assert [pull["member"] for pull in fit["pulls"]] == study["members"]
+    assert [{**fit, "pulls": []}] == called("results", "--dir", str(workspace), "--json").document["results"]
     bundle = Path(study["bundle"])
     written = bundle.stat().st_mtime_ns
     again = called(*command)
