@@ -1,6 +1,6 @@
-"""Writes docs/reference/commands.md: every command, setting and resource, from the program itself.
+"""Writes docs/reference/commands.md and settings.md: every command, setting and resource, from the program.
 
-`python scripts/reference_page.py` writes the page; a test compares it.
+`python scripts/reference_page.py` writes the pages; a test compares them.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ from typer.main import get_command
 
 from ledgerfed.cli.app import EPILOG, app
 from ledgerfed.cli.examples import description_in, examples_in
-from ledgerfed.cli.help_layout import SECTIONS, summary_of
+from ledgerfed.cli.help_layout import SECTIONS, by_heading, summary_of
+from ledgerfed.commands.task_options import HEADINGS, built_in
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.modality_tables import ModalitySettings
+from ledgerfed.membership.modality_tables import ModalitySettings, spelled
 from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tables.source import Source
@@ -29,6 +30,7 @@ from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ROOT: Final = Path(__file__).resolve().parents[1]
 PAGE: Final = ROOT / "docs" / "reference" / "commands.md"
+SETTINGS_PAGE: Final = PAGE.with_name("settings.md")
 WIDTH: Final = 80
 """The columns of an example."""
 HEAD: Final = """\
@@ -41,6 +43,24 @@ An error is one line. EPILOG
 
 ## Commands
 """
+SETTINGS_HEAD: Final = """\
+# Settings of the tasks
+
+Made from the program: `python scripts/reference_page.py` writes it.
+
+A setting such as `min_events` is the flag `--min-events`, the Python keyword `min_events`, and that key of \
+[`federation.toml`](commands.md#federationtoml). The columns that are used stand there under `[modalities]`. \
+`ledgerfed init --task NAME --help` lists a plug-in's settings.
+
+| offered in | commands | Python |
+|---|---|---|
+| founding | `init`, `study propose` | `init`, `Consortium.propose`, `Consortium.draft` |
+| simulation | `simulate`, but not for statistics | `simulate_risk`, `simulate_network`, \
+`simulate_statistics`; `simulate` calls the horizon `h` |
+| epoch | `config propose` | |
+"""
+SETTINGS: Final = {name for task in HEADINGS for name in built_in(task)}
+TYPES: Final = {bool: "true or false", int: "whole number", float: "number", str: "text", tuple: "list"}
 ENVIRONMENT: Final = """
 ## Environment
 
@@ -65,6 +85,20 @@ def page() -> str:
         parts.append(f"\n## {heading}\n")
         parts += (part for name in names for part in _commands(commands[name], f"ledgerfed {name}"))
     return "".join(parts) + _decisions() + ENVIRONMENT + _resources()
+
+
+def settings_page() -> str:
+    """Return the page with a table for each task."""
+    parts = [SETTINGS_HEAD]
+    for task, heading in HEADINGS.items():
+        parts.append(
+            f"\n## {heading}\n\n| setting | type | default | offered in | meaning |\n|---|---|---|---|---|\n"
+        )
+        for one in built_in(task).values():
+            default = "" if one.default in (None, "", ()) else f"`{spelled(one.default)}`"
+            scopes = ", ".join(str(scope.name).lower() for scope in one.scope)
+            parts.append(f"| `{one.name}` | {TYPES[one.kind]} | {default} | {scopes} | {one.help} |\n")
+    return "".join(parts)
 
 
 def _overview(commands: Mapping[str, Any]) -> Iterator[str]:
@@ -95,8 +129,13 @@ def _use(command: Any, name: str) -> Iterator[str]:
     arguments = [p for p in shown if p.param_type_name == "argument"]
     if shown:
         yield f"\nUsage: `{' '.join([name, *map(_spelled, arguments), '[options]'])}`\n\n| | |\n|---|---|\n"
-    for parameter in shown:
-        yield f"| `{_spelled(parameter)}` | {parameter.help}{_default(parameter.default)} |\n"
+    for heading, parameters in by_heading(shown).items():
+        of_tasks = [one for one in parameters if heading in HEADINGS.values() and one.name in SETTINGS]
+        for parameter in (one for one in parameters if one not in of_tasks):
+            yield f"| `{_spelled(parameter)}` | {parameter.help}{_default(parameter.default)} |\n"
+        if of_tasks:
+            flags = ", ".join(f"`{_spelled(one)}`" for one in of_tasks)
+            yield f"| [{heading}](settings.md#{heading.lower()}) | {flags} |\n"
 
 
 def _spelled(parameter: Any) -> str:
@@ -148,3 +187,4 @@ def _resources() -> str:
 
 if __name__ == "__main__":
     PAGE.write_text(page(), "utf-8")
+    SETTINGS_PAGE.write_text(settings_page(), "utf-8")

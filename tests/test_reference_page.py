@@ -9,3 +9,7 @@ def test_the_reference_has_every_command_setting_and_resource():
     assert reference_page.PAGE.read_text("utf-8") == reference_page.page(), (
         "run: python scripts/reference_page.py"
     )
+
+
+def test_the_settings_of_the_tasks_are_current():
+    assert reference_page.SETTINGS_PAGE.read_text("utf-8") == reference_page.settings_page()

@@ -11,21 +11,33 @@ from typing import ClassVar
 import pandas as pd
 
 from ledgerfed import InvalidValueError
-from ledgerfed.tasks.interface import FixedPlan, Proposal, Quantity, SummingTask, SumSettings, totals_of
-
-MOST_PARTS = 2000
-# A quantity's last argument bounds what one row adds. Each plant proves that it keeps bound * its size.
-LOTS, PARTS, DEFECTS = (Quantity("count", 1, bound) for bound in (1, MOST_PARTS, MOST_PARTS))
-SQUARES = Quantity("real", 1, 1)
-PLAN = FixedPlan(sums=((LOTS, PARTS, DEFECTS), (SQUARES,)))
+from ledgerfed.tasks.interface import (
+    FixedPlan,
+    Proposal,
+    Quantity,
+    SummingTask,
+    SumSettings,
+    setting,
+    totals_of,
+)
 
 
 @dataclass(frozen=True, kw_only=True)
 class DefectSettings(SumSettings):
     CONSTANTS: ClassVar = {"task": "defect_rate"}
+    most_parts: int = setting(2000, "The most parts that a lot may have.", least=1)
+
+    def plan(self):
+        # A quantity's last argument bounds what one row adds. Each plant proves that it keeps bound * size.
+        lots, parts, squares = (
+            Quantity("count", 1, 1),
+            Quantity("count", 1, self.most_parts),
+            Quantity("real", 1, 1),
+        )
+        return FixedPlan(sums=((lots, parts, parts), (squares,)))
 
     def basis(self):
-        return PLAN.to_bytes()
+        return self.plan().to_bytes()
 
 
 class Lots:
@@ -33,21 +45,22 @@ class Lots:
 
     secret = b""  # only flags need one
 
-    def __init__(self, place):
+    def __init__(self, place, plan):
+        self.plan, most = plan, plan.sums[0][1].bound
         try:
             table = pd.read_csv(place, usecols=["parts", "defects"], dtype="int64")
         except (OSError, ValueError) as error:
             raise InvalidValueError(f"{place} needs whole numbers of parts and defects: {error}") from error
         self.parts, self.defects = table["parts"], table["defects"]
-        fits = self.parts.between(1, MOST_PARTS) & self.defects.between(0, self.parts)
+        fits = self.parts.between(1, most) & self.defects.between(0, self.parts)
         if table.empty or not fits.all():
-            raise InvalidValueError(f"{place} needs lots of 1 to {MOST_PARTS} parts, and no more defects")
+            raise InvalidValueError(f"{place} needs lots of 1 to {most} parts, and no more defects")
         self.digest = sha256(repr(sorted(zip(self.parts, self.defects, strict=True))).encode()).digest()
 
     def answer(self, _ask, progress):
         if not progress.sums:
             return [[len(self.parts)], [self.parts.sum()], [self.defects.sum()]]
-        _, [parts], [defects] = totals_of(PLAN, progress)[0]
+        _, [parts], [defects] = totals_of(self.plan, progress)[0]
         rate = min(max(defects / max(parts, 1), 0), 1)  # a liar's counts must not break this plant's bound
         return [[((self.defects / self.parts - rate) ** 2).sum()]]
 
@@ -56,16 +69,18 @@ class DefectRate(SummingTask):
     settings = DefectSettings
 
     def propose(self, request):
-        Lots(request.source.place)
         name = request.name or "defects"
-        settings = DefectSettings(name=name, members=request.members, privacy=request.privacy)
+        settings = DefectSettings(
+            name=name, members=request.members, privacy=request.privacy, **request.options
+        )
+        Lots(request.source.place, settings.plan())
         return Proposal(request.founder(settings))
 
-    def rows(self, site, _settings):
-        return len(Lots(site.source.place).parts)
+    def rows(self, site, settings):
+        return len(Lots(site.source.place, settings.plan()).parts)
 
-    def answers(self, site, _config):
-        return Lots(site.source.place)
+    def answers(self, site, config):
+        return Lots(site.source.place, config.plan)
 
     def open(self, home):
         ([lots], [parts], [defects]), *later = super().open(home)

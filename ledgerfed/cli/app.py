@@ -20,6 +20,7 @@ from ledgerfed.cli.chain import chain_app
 from ledgerfed.cli.config import config_app, owner_app
 from ledgerfed.cli.demo import demo
 from ledgerfed.cli.evaluate import evaluate
+from ledgerfed.cli.flags import FoundingCommand
 from ledgerfed.cli.forecast import accuracy, forecast
 from ledgerfed.cli.help_layout import lay_out, name_of
 from ledgerfed.cli.init import init
@@ -74,12 +75,13 @@ app.add_typer(policy_app, name="policy")
 app.add_typer(terms_app, name="terms")
 app.add_typer(statement_app, name="statement")
 for command in (
-    *(init, up, invite, join, approve, remove, motions),
+    *(up, invite, join, approve, remove, motions),
     *(status, peers, relay, backup, restore, upgrade),
     *(forecast, accuracy, models, predict, model, results, withdraw, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
     app.command()(command)
+app.command(cls=FoundingCommand)(init)
 DEFAULT_DEVNET = Path(".ledgerfed/devnet")
 
 

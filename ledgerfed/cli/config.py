@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Unpack
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -13,8 +13,8 @@ from ledgerfed.cli.flags import FIRST_OF_PLAN, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
-from ledgerfed.commands.keywords import PlanKeywords
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.options import Scope
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.released import keep_released
@@ -91,19 +91,15 @@ def config_propose(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
-    stale_rounds: Annotated[
-        int | None, typer.Option(help="Network: so many rounds later an update still counts.")
-    ] = None,
-    stale_discount: Annotated[
-        float | None, typer.Option(help="Network: the factor on its weight for each of them.")
-    ] = None,
     size: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="NAME=N", help="Network: agree that N examples of a member count, 0 for none; repeatable."
+            metavar="NAME=N",
+            help="Agree that N examples of a member count, 0 for none; repeatable.",
+            rich_help_panel="Networks",
         ),
     ] = None,
-    **given: Unpack[PlanKeywords],
+    **given: Annotated[Any, Scope.EPOCH],
 ) -> None:
     """Change rules, keys or members, or vote for it.
 
@@ -121,7 +117,7 @@ def config_propose(
     from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.runtime.members.governance import propose_file, propose_plan
 
-    plan = NetworkPlan.written({**given, "stale_rounds": stale_rounds, "stale_discount": stale_discount})
+    plan = NetworkPlan.written(given)
     sizes = named_sizes(size or ())
     if (following is None) == (plan == NetworkPlan() and not sizes):
         raise ConfigurationError(

@@ -7,12 +7,15 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Final
 
 import typer
 from typer.core import TyperCommand, TyperGroup
 
 from ledgerfed.cli.examples import Example, description_in, examples_in
+from ledgerfed.commands.signature import OF_SEVERAL
+from ledgerfed.commands.task_options import HEADINGS
 
 SECTIONS: Final = {
     "Try it": ("demo", "simulate", "compare", "evaluate"),
@@ -50,6 +53,12 @@ class _Command(TyperCommand):
     def format_help_text(self, ctx: Any, formatter: Any) -> None:  # noqa: ARG002
         _write_description(formatter, self.help)
 
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        for heading, parameters in by_heading(self.get_params(ctx)).items():
+            if records := [*filter(None, (one.get_help_record(ctx) for one in parameters))]:
+                with formatter.section(heading):
+                    formatter.write_dl(records)
+
     def format_epilog(self, ctx: Any, formatter: Any) -> None:
         _write_examples(formatter, examples_in(self.help))
         super().format_epilog(ctx, formatter)
@@ -79,6 +88,16 @@ class _Program(_Group):
 
     def _examples(self) -> list[Example]:
         return examples_in(self.help)
+
+
+def by_heading(parameters: Iterable[Any]) -> dict[str, list[Any]]:
+    """Return a command's parameters under their headings: its own first, then by task."""
+    found: dict[str, list[Any]] = {heading: [] for heading in ("Arguments", "Options", "Tables", OF_SEVERAL)}
+    found |= {heading: [] for heading in HEADINGS.values()}
+    for one in parameters:
+        usual = "Arguments" if one.param_type_name == "argument" else "Options"
+        found.setdefault(getattr(one, "rich_help_panel", None) or usual, []).append(one)
+    return found
 
 
 def name_of(command: Any) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Unpack
+from typing import Annotated
 
 import typer
 
@@ -10,7 +10,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import FIRST_OF_CLIENT, FIRST_OF_PLAN, with_flags
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ColumnKeywords, InitKeywords, ReadingKeywords
+from ledgerfed.commands.keywords import ColumnKeywords, OfInit, ReadingKeywords
 from ledgerfed.released import keep_released
 
 
@@ -28,7 +28,7 @@ def init(
         str, typer.Argument(help="Your table: CSV, Excel, Parquet or a database URL.", show_default=False)
     ] = "",
     as_json: options.AsJson = False,
-    **given: Unpack[InitKeywords],
+    **given: OfInit,
 ) -> None:
     """Write the settings of a new consortium or federation.
 
@@ -38,8 +38,7 @@ def init(
     With --consortium, members connect once, and then run any number of studies with `ledgerfed study
     propose`. Without it, the federation has one task, with the settings that your table suggests.
 
-    Here --horizon is the time within which a risk model predicts an event. A forecast's horizon, in time
-    steps, is a setting in the file and an option of `ledgerfed forecast`.
+    With --task NAME, --help also lists the options of that plug-in.
 
     Example: ledgerfed init --consortium --name liver --members 7 --address north.example:443  # A consortium
 
@@ -68,7 +67,7 @@ def init(
 
     Example: ledgerfed init --client client.py:make_client --option data=north.csv  # Your own neural network
     """
-    from ledgerfed.commands.founding import write_settings_of
+    from ledgerfed.commands.init import write_settings_of
 
     file = given["file"]
     written = write_settings_of(table, given, TerminalReporter(as_json=False))

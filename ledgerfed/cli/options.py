@@ -11,7 +11,6 @@ from ledgerfed.cli.flags import flag
 from ledgerfed.commands.keywords import (
     ColumnKeywords,
     InitKeywords,
-    PredictorKeywords,
     ReadingKeywords,
     RunKeywords,
     UpKeywords,
@@ -41,15 +40,13 @@ Task = Annotated[
 PRIVACY_HELP = "open: members read each other's updates; secure-sum: secure aggregation opens only their sum."
 Privacy = Annotated[str, typer.Option(help=PRIVACY_HELP)]
 Modalities = Annotated[list[str] | None, flag(InitKeywords, "modalities")]
-Predictors = Annotated[list[str] | None, flag(PredictorKeywords, "predictors")]
-Categories = Annotated[list[str] | None, flag(PredictorKeywords, "categories")]
-MinEvents = Annotated[int | None, flag(PredictorKeywords, "min_events")]
 Families = Annotated[
     list[str] | None,
     typer.Option(
         "--family",
         metavar="[MEMBER=]NAME",
         help="The model family of all members, or of one; repeatable. Default: auto, which selects.",
+        rich_help_panel="Forecasts",
     ),
 ]
 Level = Annotated[float, typer.Option(help="The level of confidence intervals, in per cent.")]

@@ -9,11 +9,14 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.flags import with_flags
 from ledgerfed.cli.output import emit, shortened
 from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
+from ledgerfed.commands.task_options import built_in, chosen_among, read_options
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
 from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
+from ledgerfed.options import Scope
 
 if TYPE_CHECKING:
     from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
@@ -24,15 +27,13 @@ _MOST_ROUNDS = 20
 _ALL_ERRORS = "--json has all"
 
 
+@with_flags(
+    "files horizon level target time series hostile rounds output picture keep_unusual as_json task modality",
+    "member_col cases ignore freq agg timezone country sheet members jobs family privacy epsilon delta",
+    "predictors categories min_events ridge client python option rule top_k",
+)
 def simulate(
     files: options.Tables = None,
-    horizon: Annotated[
-        str | None,
-        typer.Option(
-            help="Forecasts: the horizon in time steps; default: 7. "
-            "Risk: for an event log, the time within which an event counts, such as '30 days'."
-        ),
-    ] = None,
     level: Annotated[
         list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
     ] = None,
@@ -45,7 +46,8 @@ def simulate(
             "--byzantine",
             "--hostile",
             metavar="MEMBER=ATTACK",
-            help="Forecasts: make a member Byzantine, by 'sign flip' or 'free rider'; repeatable.",
+            help="Make a member Byzantine, by 'sign flip' or 'free rider'; repeatable.",
+            rich_help_panel="Forecasts",
         ),
     ] = None,
     rounds: Annotated[
@@ -73,9 +75,9 @@ def simulate(
         ),
     ] = None,
     cases: Annotated[
-        Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
+        Path | None,
+        typer.Option(help="A table of ids and times for which risks are wanted.", rich_help_panel="Risk"),
     ] = None,
-    ignore: Ignored = None,
     freq: options.Freq = None,
     agg: options.Agg = None,
     timezone: options.Timezone = None,
@@ -88,41 +90,33 @@ def simulate(
         str | None,
         typer.Option(help=f"{options.PRIVACY_HELP} Default: open."),
     ] = None,
-    epsilon: Annotated[
-        float | None,
-        typer.Option(help="Risk: a patient's differential privacy budget; implies secure aggregation."),
-    ] = None,
-    delta: Annotated[float | None, typer.Option(help="Risk: the delta that goes with --epsilon.")] = None,
-    predictors: options.Predictors = None,
-    categories: options.Categories = None,
-    min_events: options.MinEvents = None,
-    ridge: Annotated[
-        float | None,
-        typer.Option(help="Risk: the ridge penalty, 0 for inference; default: the members vote."),
-    ] = None,
     client: Annotated[
         str | None,
-        typer.Option(metavar="FOLDER", help="A Flower app that --members nodes run, without tables."),
+        typer.Option(
+            metavar="FOLDER",
+            help="A Flower app that --members nodes run, without tables.",
+            rich_help_panel="Networks",
+        ),
     ] = None,
     python: Annotated[
-        str | None, typer.Option(metavar="PATH", help="App: the interpreter that has its Flower.")
+        str | None,
+        typer.Option(metavar="PATH", help="The interpreter that has its Flower.", rich_help_panel="Networks"),
     ] = None,
     option: Annotated[
         list[str] | None,
         typer.Option(
-            metavar="KEY=VALUE", help="App: a key of its run config, or else node config; repeatable."
+            metavar="KEY=VALUE",
+            help="A key of its run config, or else node config; repeatable.",
+            rich_help_panel="Networks",
         ),
     ] = None,
-    rule: Annotated[str | None, typer.Option(help="App: the aggregation rule, in place of its own.")] = None,
-    top_k: Annotated[
-        float | None, typer.Option(help="App: top-k sparsification, the share of an update to send.")
-    ] = None,
+    **given: Annotated[Any, Scope.SIMULATION],
 ) -> None:
     """Simulate a federation on your own tables.
 
     All members run on this machine. It prints their forecasts or risks, and compares local with federated
-    errors. For forecasts, each series is by default a member. Statistics are simulated in Python, with
-    ledgerfed.simulate_statistics.
+    errors. For forecasts, each series is by default a member, and the horizon is 7. Statistics are
+    simulated in Python, with ledgerfed.simulate_statistics.
 
     `ledgerfed compare` adds stronger baselines to the forecasts. `ledgerfed up --simulate` runs real nodes
     instead, each in its own process.
@@ -144,36 +138,39 @@ def simulate(
     Example: ledgerfed simulate --client path/to/flower-app --members 10 -o weights.safetensors
     # A Flower app
     """
+    chosen = chosen_among(given, Scope.SIMULATION)
+    of_app = {name: value for name, value in chosen.items() if name in built_in("network")}
     if client is not None:
         from ledgerfed.cli.simulate_app import simulate_app
 
         of_tables = {
-            **{"horizon": horizon, "level": level, "target": target, "time": time, "series": series},
+            **{"level": level, "target": target, "time": time, "series": series},
             **{
                 "byzantine": hostile,
                 "plot": picture,
                 "keep_unusual": keep_unusual or None,
                 "modality": modality,
             },
-            **{"member_col": member_col, "cases": cases, "ignore": ignore, "freq": freq, "agg": agg},
+            **{"member_col": member_col, "cases": cases, "freq": freq, "agg": agg},
             **{"timezone": timezone, "country": country, "sheet": sheet, "jobs": jobs, "family": family},
-            **{"epsilon": epsilon, "delta": delta, "predictors": predictors, "categories": categories},
-            **{"min_events": min_events, "ridge": ridge, "privacy": None if privacy == "open" else privacy},
+            **{name: value for name, value in chosen.items() if name not in of_app},
+            "privacy": None if privacy == "open" else privacy,
             "task": None if task in ("forecast", "network") else task,
         }
         _require_no_tables(files or (), of_tables)
-        given = {"members": members, "rounds": rounds, "python": python, "rule": rule, "top_k": top_k}
-        simulate_app(client, option or (), given, output, as_json=as_json)
+        of_app |= {"members": members, "rounds": rounds, "python": python}
+        simulate_app(client, option or (), of_app, output, as_json=as_json)
         return
-    for name, value in {"python": python, "option": option, "rule": rule, "top-k": top_k}.items():
+    for name, value in {"python": python, "option": option, **of_app}.items():
         if value not in (None, []):
             raise ConfigurationError(
-                f"--{name} belongs to a Flower app; name it with --client, or remove that"
+                f"--{name.replace('_', '-')} belongs to a Flower app; name it with --client, or remove that"
             )
     if rounds is not None and rounds > _MOST_ROUNDS:
         raise typer.BadParameter(
             f"{rounds} is not in the range 1<=x<={_MOST_ROUNDS}.", param_hint="'--rounds'"
         )
+    horizon, ignore = given["horizon"], given["ignore"]
     if task == "forecast":
         _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
@@ -214,26 +211,19 @@ def simulate(
             cases=cases,
             levels=level or (),
             privacy=privacy,
-            epsilon=epsilon,
-            delta=delta,
-            predictors=predictors or (),
-            ignore=ignore or (),
-            categories=categories or (),
-            min_events=min_events,
-            ridge=ridge,
+            settings=read_options(RISK, built_in(RISK, Scope.SIMULATION), chosen, Scope.SIMULATION),
         )
         simulate_risk(risks, output, as_json=as_json)
         return
-    _require_absent(RISK, cases=cases, epsilon=epsilon is not None, delta=delta is not None)
-    _require_absent(RISK, ridge=ridge is not None)
-    _require_absent(RISK, predictors=predictors, categories=categories, min_events=min_events)
+    _require_absent(RISK, cases=cases)
+    read_options(FORECAST, built_in(FORECAST, Scope.SIMULATION), chosen, Scope.SIMULATION)
     settings = {
         "byzantine": dict(map(_attack, hostile or ())),
         "rounds": rounds,
         "privacy": mode,
         "keep_unusual": keep_unusual,
         "modalities": places,
-        "ignore": ignore or (),
+        "ignore": ignore,
         "n_members": members,
     }
     asked = Asked(

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from ledgerfed.cli import risk_text
 from ledgerfed.cli.output import emit
@@ -14,11 +15,12 @@ from ledgerfed.files import require_spared
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.tables.read import files_of
 from ledgerfed.tables.write import checked_ending
+from ledgerfed.tasks.risk.options import refuse_open_limits
 
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """The options of `ledgerfed simulate` that a risk federation takes."""
+    """The options of `ledgerfed simulate` that a risk federation takes, with the task's `settings`."""
 
     files: Sequence[Path]
     modalities: Mapping[str, str]
@@ -30,24 +32,15 @@ class Asked:
     cases: Path | None
     levels: Sequence[float]
     privacy: str | None = None
-    epsilon: float | None = None
-    delta: float | None = None
-    predictors: Sequence[str] = ()
-    ignore: Sequence[str] = ()
-    categories: Sequence[str] = ()
-    min_events: int | None = None
-    ridge: float | None = None
+    settings: Mapping[str, Any] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         if len(self.files) != 1:
             raise ConfigurationError(
                 f"--task risk takes one table with the outcomes of all members, got {len(self.files)}"
             )
-        is_hidden = self.privacy not in (None, OPEN) or self.epsilon is not None
-        if self.min_events is not None and is_hidden:
-            raise ConfigurationError(
-                "--min-events concerns open updates; with secure aggregation, leave it out"
-            )
+        if self.privacy not in (None, OPEN) or "epsilon" in self.settings:
+            refuse_open_limits(self.settings)
         if len(self.levels) > 1:
             raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
 
@@ -55,7 +48,6 @@ class Asked:
 def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
     """Print each member's gain; with cases or an `output` also risks, by default those of all units."""
     import ledgerfed as lf
-    from ledgerfed.risk.options import RiskOptions
 
     tables = [file for place in asked.modalities.values() for file in files_of(place)]
     require_spared([*asked.files, asked.cases, *tables], [output])
@@ -66,17 +58,10 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         modalities=asked.modalities,
         member_col=asked.member_col or "member",
         outcome=asked.target or "y",
-        horizon=asked.horizon or "",
         id_col=asked.series or "unique_id",
         time_col=asked.time or "ds",
         privacy=asked.privacy,
-        epsilon=asked.epsilon,
-        delta=asked.delta,
-        predictors=asked.predictors,
-        ignore=asked.ignore,
-        categories=asked.categories,
-        min_events=asked.min_events or RiskOptions().min_events,
-        ridge=RiskOptions().ridge if asked.ridge is None else asked.ridge,
+        **{"horizon": asked.horizon or "", **asked.settings},
     )
     level = next(iter(asked.levels), 95)
     found = {
@@ -107,6 +92,6 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         *federation.summary(),
     ]
     ended = f"{len(found['rounds'])} rounds; --json has them, and the odds ratios"
-    if asked.ridge == 0:
+    if not federation.basis.is_penalised:
         compared += ["", *risk_text.ratio_lines(found["coefficients"], level, risk_text.SHOWN)]
     emit(document, as_json=as_json, lines=[*notes, *compared, ended, *lines])

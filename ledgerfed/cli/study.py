@@ -13,11 +13,11 @@ from typing import Annotated, Any, Unpack
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import flag, with_flags
+from ledgerfed.cli.flags import FoundingCommand, flag, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
-from ledgerfed.commands.keywords import ApproveKeywords, ColumnKeywords, ProposeKeywords, ReadingKeywords
+from ledgerfed.commands.keywords import ApproveKeywords, ColumnKeywords, OfPropose, ReadingKeywords
 from ledgerfed.errors import ConfigurationError
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
@@ -30,7 +30,7 @@ Reason = Annotated[str, typer.Option(help="Why; all members can read it.", show_
 Yes = Annotated[bool, typer.Option("--yes", help="Do not ask.")]
 
 
-@study_app.command("propose")
+@study_app.command("propose", cls=FoundingCommand)
 @with_flags(
     "name table purpose task privacy predecessor write file dry_run invite least days directory as_json",
     ColumnKeywords,
@@ -46,15 +46,12 @@ def study_propose(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Show the settings, and sign nothing.")] = False,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
-    **given: Unpack[ProposeKeywords],
+    **given: OfPropose,
 ) -> None:
     """Propose a study, and approve it with your files.
 
     The options for the task are those of `ledgerfed init`. All members see the settings. With --from, your
     files are by default those of that study; --predictors, --modality and a plan add to what it has.
-
-    Here --horizon is the time within which a risk model predicts an event. A forecast's horizon, in time
-    steps, is a setting in the file of --write and an option of `ledgerfed forecast`.
 
     Example: ledgerfed study propose sepsis outcomes.csv --task risk --purpose "Find early signs of sepsis"
 

@@ -19,9 +19,9 @@ import typer
 from ledgerfed.cli.help_layout import name_of
 from ledgerfed.cli.options import DEFAULT_NODE
 from ledgerfed.cli.output import about_study
-from ledgerfed.commands.signature import with_parameters
 from ledgerfed.display.remedies import OF_MEMBERS, OF_RESULTS, OF_RULES, in_study
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
+from ledgerfed.options import with_parameters
 
 Command = Callable[..., None]
 _LEFT_ALONE: Final = ("study", "policy", "withdraw", "devnet")

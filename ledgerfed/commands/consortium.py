@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Unpack
 
-from ledgerfed.commands.keywords import ApproveKeywords, Place, ProposeKeywords
+from ledgerfed.commands.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.commands.signature import with_keywords
 from ledgerfed.commands.studies import Draft, contribution_of, draft, propose
 from ledgerfed.commands.study_view import StudyView, study_view
@@ -167,9 +167,7 @@ class Consortium:
         return _Studies({one.name: self._study(one.name) for one in study_overview(self.directory)})
 
     @with_keywords
-    def draft(
-        self, name: str, table: Place = "", *, write: Place | None = None, **given: Unpack[ProposeKeywords]
-    ) -> Draft:
+    def draft(self, name: str, table: Place = "", *, write: Place | None = None, **given: OfPropose) -> Draft:
         """Return what `propose` would sign, and sign nothing; `write` names a new file for the settings."""
         with file_errors():
             return draft(
@@ -177,9 +175,7 @@ class Consortium:
             )
 
     @with_keywords
-    def propose(
-        self, name: str, table: Place = "", *, purpose: str, **given: Unpack[ProposeKeywords]
-    ) -> ConsortiumStudy:
+    def propose(self, name: str, table: Place = "", *, purpose: str, **given: OfPropose) -> ConsortiumStudy:
         """Propose a study, and approve it with this site's files; the task's keywords are those of `init`.
 
         Updates are hidden where the task can, unless `privacy` is "open". All members see the settings. They

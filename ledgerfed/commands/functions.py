@@ -16,8 +16,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, Unpack
 
-from ledgerfed.commands.founding import write_settings_of
-from ledgerfed.commands.keywords import InitKeywords, JoinKeywords, Place, UpKeywords
+from ledgerfed.commands.init import write_settings_of
+from ledgerfed.commands.keywords import JoinKeywords, OfInit, Place, UpKeywords
 from ledgerfed.commands.node import node_to_join, node_to_start
 from ledgerfed.commands.signature import with_keywords
 from ledgerfed.commands.values import file_errors
@@ -34,16 +34,14 @@ OnEvent = Callable[[NodeEvent], None]
 
 
 @with_keywords
-def init(table: Place = "", **given: Unpack[InitKeywords]) -> tuple[str, ...]:
+def init(table: Place = "", **given: OfInit) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
     `modalities` maps names to further tables. With the `task` "risk", the table has the outcomes, and
-    without modalities the attributes too; `predictors`, `ignore`, `categories` and `min_events` are as in
-    `simulate_risk`.
-    `family` is the founder's own model family, by default "auto". With the `privacy` "secure-sum", nobody
-    sees a member's update, only sums; an `epsilon` adds differential privacy to a risk model's.
+    without modalities the attributes too. Each setting of the task is a keyword (docs/reference/settings.md).
+    With the `privacy` "secure-sum", nobody sees a member's update, only sums.
     With a `client`, "file.py:name" in place of a table or "transformer" beside it, members train a network.
-    Installed plug-ins add further names of a `task`, and get the `options`. A `consortium` has no table and
+    Installed plug-ins add names of a `task`, with keywords of their own. A `consortium` has no table and
     no task: its members propose studies later (`ledgerfed.consortium`).
     Raises:
         ConfigurationError: the `file` exists, or cannot be written.

@@ -1,38 +1,74 @@
-"""Chooses the task that the options of `init` ask for, and lets it write `federation.toml`."""
+"""Chooses the task that the keywords of `init` ask for, and lets it write `federation.toml`."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Self
 
-from ledgerfed.commands.init_options import InitOptions
+from ledgerfed.commands.keywords import Place
+from ledgerfed.commands.task_options import built_in, chosen_among, options_for
+from ledgerfed.commands.values import client_of, source_of
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.modality_tables import Places, as_places
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.own_port import AUTO, ONE, OwnPorts, host_and_port
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
 from ledgerfed.membership.settings_file import read_address
 from ledgerfed.membership.task import require_task
+from ledgerfed.options import Scope
+from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, IMPLIED, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request, Written, write_proposal
-from ledgerfed.runtime.task import Task, refuse_options, task_named
+from ledgerfed.runtime.task import Task, task_named
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.settings import NO_SECURE_SUMS
 
-_OF_ONE_TABLE: Final = ("predictors", "ignore", "categories", "min_events")
-_OF_SOME_TASKS: Final = ("family", "horizon", "publish_units", "plan", *_OF_ONE_TABLE)
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wanted:
+    """A `task` with the settings that are `chosen` for it; partners reach the founder at the `address`.
+
+    With a `client`, members train a network; the Transformer reads the files of the `task`.
+    """
+
+    task: str
+    privacy: str | None
+    modalities: Places
+    client: OwnClient
+    chosen: Mapping[str, Any]
+    address: str | None = None
+
+    @classmethod
+    def of(cls, given: Mapping[str, Any]) -> Self:
+        """Return what the keywords of `init` or `study propose` ask for."""
+        return cls(
+            task=given["task"] or FORECAST,
+            privacy=given["privacy"],
+            modalities=as_places(given["modalities"]),
+            client=client_of(given),
+            chosen=chosen_among(given, Scope.FOUNDING),
+            address=given.get("address"),
+        )
+
+
+def write_settings_of(table: Place, given: Mapping[str, Any], tell: Reporter | None = None) -> Written:
+    """Write the settings that the table and the keywords suggest; it raises what `ledgerfed.init` raises."""
+    source, wanted = source_of(table, given), Wanted.of(given)
+    if given["consortium"] and wanted.task not in (FORECAST, CONSORTIUM):
+        raise ConfigurationError(
+            f"a consortium has no --task {wanted.task}; give that to `ledgerfed study propose` later"
+        )
+    wanted = replace(wanted, task=CONSORTIUM) if given["consortium"] else wanted
+    return write_task_settings(Path(given["file"]), source, given["name"], given["members"], wanted, tell)
 
 
 def write_task_settings(
-    file: Path,
-    source: Source,
-    name: str | None,
-    members: int,
-    wanted: InitOptions,
-    tell: Reporter | None = None,
+    file: Path, source: Source, name: str | None, members: int, wanted: Wanted, tell: Reporter | None = None
 ) -> Written:
     """Write the settings for the task that is `wanted`, and a federation of so many `members`.
 
@@ -57,7 +93,7 @@ def task_request(
     source: Source,
     name: str | None,
     members: int,
-    wanted: InitOptions,
+    wanted: Wanted,
     tell: Reporter | None,
     *,
     of_study: bool = False,
@@ -66,23 +102,18 @@ def task_request(
 
     The usual privacy `of_study` is secure sums wherever the task has them.
     """
-    usual = InitOptions()
-    options = {key: getattr(wanted, key) for key in _OF_SOME_TASKS}
-    options = {key: value for key, value in options.items() if value not in (getattr(usual, key), [])}
-    chosen = require_task(wanted.task)
-    if chosen in IMPLIED:
-        chosen = _implied_task(wanted, source, options)
-    if chosen == TRANSFORMER:
+    named = _implied_task(wanted, source) if require_task(wanted.task) in IMPLIED else wanted.task
+    task = task_named(named)
+    options = options_for(task, named, wanted.chosen)
+    if named == TRANSFORMER:
         options["inputs"] = RISK if wanted.task == RISK else FORECAST
-    task = task_named(chosen)
-    refuse_options([key for key in options if key not in task.INIT_OPTIONS], chosen)
     request = Request(
         file=file,
         source=source,
         name=name,
         members=members,
         modalities=wanted.modalities,
-        privacy=_secure_settings(wanted, task.usual_privacy(hidden=of_study)),
+        privacy=_secure_settings(wanted.privacy, task.usual_privacy(hidden=of_study), options),
         client=wanted.client,
         options=options,
         tell=tell,
@@ -91,53 +122,40 @@ def task_request(
     return task, request
 
 
-def _implied_task(wanted: InitOptions, source: Source, options: Mapping[str, Any]) -> str:
+def _implied_task(wanted: Wanted, source: Source) -> str:
     """Return the task that `--task` and `--client` choose together; ConfigurationError: options conflict."""
-    has_client = wanted.client.client is not None
-    if options.keys() & {*_OF_ONE_TABLE} and (wanted.task != RISK or has_client):
-        raise ConfigurationError(
-            "--predictors, --ignore, --categories and --min-events belong to --task risk without a --client; "
-            "leave them out"
-        )
-    if has_client:
-        return _network_task(wanted, options)
+    of_rounds = wanted.chosen.keys() & built_in(NETWORK)
+    if wanted.client.client is not None:
+        return _network_task(wanted, has_others=wanted.chosen.keys() != of_rounds)
     if "plan" in wanted.client.options:
         raise ConfigurationError(f"--option plan=FILE belongs to --task {STATISTICS}; write that")
-    if wanted.task in (NETWORK, TRANSFORMER) or not wanted.client.is_empty or "plan" in options:
+    if wanted.task in (NETWORK, TRANSFORMER) or not wanted.client.is_empty or of_rounds:
         raise ConfigurationError(
             "a network and its options need a client; add --client FILE.py:NAME, or --client transformer"
         )
     if not source.place:
         raise ConfigurationError("name your table, or a client of your own with --client FILE.py:NAME")
-    _secure_settings(wanted)
-    if wanted.task == RISK:
-        if "family" in options:
-            raise ConfigurationError("--family belongs to --task forecast; remove one of the two")
-        return RISK
-    if wanted.epsilon is not None:
-        raise ConfigurationError("--epsilon belongs to --task risk; add it, or leave --epsilon out")
-    if options.keys() & {"horizon", "publish_units"}:
-        raise ConfigurationError("--horizon and --publish-units belong to --task risk; add it")
-    return FORECAST
+    return wanted.task
 
 
-def _network_task(wanted: InitOptions, options: Mapping[str, Any]) -> str:
+def _network_task(wanted: Wanted, *, has_others: bool) -> str:
     from ledgerfed.tasks.network.init import OWN_DATA
 
-    if require_mode(wanted.privacy or OPEN) != OPEN or wanted.epsilon is not None:
+    if require_mode(wanted.privacy or OPEN) != OPEN or "epsilon" in wanted.chosen:
         raise ConfigurationError(NO_SECURE_SUMS)
     if wanted.client.spec is None:
         return TRANSFORMER
-    if wanted.task == RISK or options.keys() - {"plan"}:
+    if wanted.task == RISK or has_others:
         raise ConfigurationError(OWN_DATA)
     return NETWORK
 
 
-def _secure_settings(wanted: InitOptions, usual_mode: str = OPEN) -> SecureSettings | None:
-    """Return the settings of secure sums, None for open updates; an epsilon alone asks for them too."""
-    usual = usual_mode if wanted.epsilon is None else SECURE_SUM
-    if require_mode(usual if wanted.privacy is None else wanted.privacy) == SECURE_SUM:
-        return SecureSettings(epsilon=None if wanted.epsilon is None else str(wanted.epsilon))
-    if wanted.epsilon is not None:
-        raise ConfigurationError(f"--epsilon needs --privacy {SECURE_SUM}, got {OPEN}; remove one of the two")
+def _secure_settings(mode: str | None, usual: str, options: Mapping[str, Any]) -> SecureSettings | None:
+    """Return the terms of secure sums among the options, None for open updates; an epsilon implies sums."""
+    terms = {name: options[name] for name in field_names(SecureSettings) if name in options}
+    usual = SECURE_SUM if "epsilon" in terms else usual
+    if require_mode(usual if mode is None else mode) == SECURE_SUM:
+        return SecureSettings.taken_from(terms, SECURE_SUM)
+    for name in terms:
+        raise ConfigurationError(f"--{name} needs --privacy {SECURE_SUM}, got {OPEN}; remove one of the two")
     return None

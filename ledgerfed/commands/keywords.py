@@ -1,4 +1,4 @@
-"""The options of `init`, `join`, `up` and `study`, each with its type, default and help.
+"""The options of `init`, `join`, `up` and `study` that no task declares, each with type, default and help.
 
 The commands (`cli.flags`) and the Python functions (`commands.signature`) get their parameters from here.
 `--help` imports this module, so it imports nothing that takes long.
@@ -6,14 +6,18 @@ The commands (`cli.flags`) and the Python functions (`commands.signature`) get t
 
 import os
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any, Final, TypedDict
 
 from ledgerfed.commands.signature import Option
+from ledgerfed.options import Scope
 from ledgerfed.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE
 
 Place = str | os.PathLike[str]
 _REPEATED: Final = list[str] | None
+_of_table: Final = partial(Option, heading="Tables")
+_of_client: Final = partial(Option, heading="Your client")
 
 
 def _places(texts: Sequence[str]) -> dict[str, str]:
@@ -30,13 +34,9 @@ def _pairs(name: str, text: str) -> Option:
 
         return named_options(texts, f"--{name}")
 
-    return Option(
+    return _of_client(
         text, name=name, flag=f"--{name}", written=_REPEATED, read=read, settings={"metavar": "KEY=VALUE"}
     )
-
-
-def _columns(text: str) -> Option:
-    return Option(text, default=(), written=_REPEATED, settings={"metavar": "COLUMNS"})
 
 
 def _endpoints(default: str) -> Option:
@@ -44,12 +44,12 @@ def _endpoints(default: str) -> Option:
     return Option(text, written=_REPEATED, read=",".join)
 
 
-_KEEP_UNUSUAL: Final = Option("Keep outliers: values many times as large as usual.", default=False)
+_KEEP_UNUSUAL: Final = _of_table("Keep outliers: values many times as large as usual.", default=False)
 _FAMILY: Final = Option(
     "Your local model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
     "which selects one for each series."
 )
-_MODALITIES: Final = Option(
+_MODALITIES: Final = _of_table(
     "A modality's table, by name; repeatable.",
     name="modality",
     flag="--modality",
@@ -78,23 +78,26 @@ def _remembered_file(text: str) -> Option:
 class ColumnKeywords(TypedDict, total=False):
     """Which rows of a table are used, and what its columns mean."""
 
-    target: Annotated[str | None, Option("The column to forecast, or of outcomes; default: detected.")]
-    time: Annotated[str | None, Option("The column of timestamps; default: detected.")]
+    target: Annotated[str | None, _of_table("The column to forecast, or of outcomes; default: detected.")]
+    time: Annotated[str | None, _of_table("The column of timestamps; default: detected.")]
     series: Annotated[
-        str | None, Option("The column that names the series, or several: shop,item. `columns`: each is one.")
+        str | None,
+        _of_table("The column that names the series, or several: shop,item. `columns`: each is one."),
     ]
-    query: Annotated[str | None, Option("The SQL query for a database URL: SELECT …")]
+    query: Annotated[str | None, _of_table("The SQL query for a database URL: SELECT …")]
     keep_unusual: Annotated[bool, _KEEP_UNUSUAL]
 
 
 class ReadingKeywords(TypedDict, total=False):
     """How a table's times are read, and from which sheet."""
 
-    freq: Annotated[str | None, Option("The frequency, such as D, B, MS or '15 minutes'; default: detected.")]
-    agg: Annotated[str | None, Option("How several rows of one period become one: sum, mean, ...")]
-    timezone: Annotated[str | None, Option("The local time zone, such as Europe/Berlin.")]
-    country: Annotated[str | None, Option("Use this country's public holidays, such as DE or DE-BY.")]
-    sheet: Annotated[str | None, Option("The sheet of an Excel workbook; default: detected.")]
+    freq: Annotated[
+        str | None, _of_table("The frequency, such as D, B, MS or '15 minutes'; default: detected.")
+    ]
+    agg: Annotated[str | None, _of_table("How several rows of one period become one: sum, mean, ...")]
+    timezone: Annotated[str | None, _of_table("The local time zone, such as Europe/Berlin.")]
+    country: Annotated[str | None, _of_table("Use this country's public holidays, such as DE or DE-BY.")]
+    sheet: Annotated[str | None, _of_table("The sheet of an Excel workbook; default: detected.")]
 
 
 class TableKeywords(ColumnKeywords, ReadingKeywords, total=False):
@@ -106,21 +109,21 @@ class ClientKeywords(TypedDict, total=False):
 
     client: Annotated[
         str | None,
-        Option(
-            "Network: your client, the function that makes it, or a Flower app's folder; `transformer` is "
+        _of_client(
+            "Your client, the function that makes it, or a Flower app's folder; `transformer` is "
             "the built-in one.",
             settings={"metavar": "FILE.py:NAME"},
         ),
     ]
     python: Annotated[
         Place | None,
-        Option(
+        _of_client(
             "The interpreter that runs the client; default: this one.",
             written=str | None,
             settings={"metavar": "PATH"},
         ),
     ]
-    time_limit: Annotated[float | None, Option("Seconds for each call of the client; default: 600.")]
+    time_limit: Annotated[float | None, _of_client("Seconds for each call of the client; default: 600.")]
     options: Annotated[
         Mapping[str, Any] | None,
         _pairs(
@@ -135,11 +138,13 @@ class ClientKeywords(TypedDict, total=False):
     ]
     config_function: Annotated[
         str | None,
-        Option("A function of the round that returns its `config`.", settings={"metavar": "FILE.py:NAME"}),
+        _of_client(
+            "A function of the round that returns its `config`.", settings={"metavar": "FILE.py:NAME"}
+        ),
     ]
     public: Annotated[
         Place | None,
-        Option(
+        _of_client(
             "Distil on this public data set: .npy, .npz or safetensors.",
             written=str | None,
             settings={"metavar": "FILE"},
@@ -147,57 +152,16 @@ class ClientKeywords(TypedDict, total=False):
     ]
     size: Annotated[
         int | None,
-        Option(
+        _of_client(
             "Network: your number of training examples, which all members see; the Transformer counts its "
             "own. Statistics: a public bound on your rows."
         ),
     ]
     mlflow: Annotated[
         str | None,
-        Option(
+        _of_client(
             "Send the client's metrics to this MLflow server, or to sqlite:///FILE; `off` ends that.",
             settings={"metavar": "URI"},
-        ),
-    ]
-
-
-class PlanKeywords(TypedDict, total=False):
-    """The fields of a `NetworkPlan` that a founder chooses."""
-
-    rule: Annotated[str | None, Option("Network: the aggregation rule, such as median.")]
-    top_k: Annotated[
-        float | None, Option("Network: top-k sparsification, the share of an update to send, such as 0.05.")
-    ]
-    bits: Annotated[int | None, Option("Network: quantise updates to 8 or 16 bits.")]
-    gossip_steps: Annotated[int | None, Option("Network: how often neighbours average before each round.")]
-    rounds: Annotated[int | None, Option("Network: finish after so many certified rounds; 0: never.")]
-    patience: Annotated[
-        int | None, Option("Network: finish when most members' losses have not fallen for so many rounds.")
-    ]
-    fraction: Annotated[float | None, Option("Network: the share of the members that trains in a round.")]
-    optimizer: Annotated[
-        str | None, Option("Network: the server optimiser: fedavg, fedavgm, fedadam, fedyogi or fedadagrad.")
-    ]
-    server_learning_rate: Annotated[float | None, Option("Network: the server optimiser's learning rate.")]
-    server_momentum: Annotated[float | None, Option("Network: the momentum of fedavgm, such as 0.9.")]
-    beta_1: Annotated[float | None, Option("Network: the first moment's decay in fedadam and fedyogi.")]
-    beta_2: Annotated[float | None, Option("Network: the second moment's decay in fedadam and fedyogi.")]
-    tau: Annotated[float | None, Option("Network: what is added to the root of the second moment.")]
-    proximal_mu: Annotated[float | None, Option("Network: the weight of FedProx's term, which clients add.")]
-
-
-class PredictorKeywords(TypedDict, total=False):
-    """What a risk model takes from a table of outcomes."""
-
-    predictors: Annotated[
-        Sequence[str], _columns("Risk: use only these columns of the table, such as age,sex.")
-    ]
-    ignore: Annotated[Sequence[str], _columns("Risk: columns that are no predictors.")]
-    categories: Annotated[Sequence[str], _columns("Risk: columns whose numbers are codes of levels.")]
-    min_events: Annotated[
-        int | None,
-        Option(
-            "Risk: the least events, and non-events, behind an open update; default: 5.", settings={"min": 1}
         ),
     ]
 
@@ -235,21 +199,10 @@ class PortKeywords(TypedDict, total=False):
     certificate_key: Annotated[Place | None, _remembered_file(CERTIFICATE_KEY_HELP)]
 
 
-class ModelKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywords, total=False):
-    """What a task makes its settings from, in `init` and in `study propose`."""
+class ModelKeywords(TableKeywords, ClientKeywords, total=False):
+    """The files and the code from which a task makes its settings, in `init` and in `study propose`."""
 
     modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
-    horizon: Annotated[
-        str | None,
-        Option("Risk: for an event log, the time within which an event counts, such as '30 days'."),
-    ]
-    publish_units: Annotated[
-        bool, Option("Risk: publish the centres and scales of your features.", default=False)
-    ]
-    family: Annotated[str | None, _FAMILY]
-    epsilon: Annotated[
-        float | None, Option("Risk: a patient's differential privacy budget; implies secure aggregation.")
-    ]
 
 
 class InitKeywords(ModelKeywords, total=False):
@@ -330,6 +283,11 @@ class ProposeKeywords(ModelKeywords, total=False):
         ),
     ]
     days: Annotated[float, Option("Wait so many days for members that do not answer.", default=14.0)]
+
+
+OfInit = Annotated[Any, InitKeywords, Scope.FOUNDING]
+OfPropose = Annotated[Any, ProposeKeywords, Scope.FOUNDING]
+"""The same with the settings that tasks declare."""
 
 
 class ApproveKeywords(TableKeywords, ClientKeywords, total=False):

@@ -8,7 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
-from ledgerfed.commands.keywords import ApproveKeywords, Place, ProposeKeywords
+from ledgerfed.commands.keywords import ApproveKeywords, Place
 from ledgerfed.commands.own_files import own_files
 from ledgerfed.commands.study_settings import UNWRITTEN, Asked, require_only_file, write_study_settings
 from ledgerfed.commands.study_view import differences_from, settings_lines
@@ -78,7 +78,7 @@ class Draft:
 
 
 def draft(
-    directory: Path, name: str, table: Place, given: ProposeKeywords, write: Path | None, tell: Reporter
+    directory: Path, name: str, table: Place, given: Mapping[str, Any], write: Path | None, tell: Reporter
 ) -> Draft:
     """Return what `propose` would sign, and `write` its settings into a new file; raises as `propose`."""
     if write is not None:
@@ -101,7 +101,7 @@ def draft(
 
 
 def propose(
-    directory: Path, name: str, table: Place, purpose: str, given: ProposeKeywords, tell: Reporter
+    directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
 ) -> Draft:
     """Sign the proposal of a study, and return what it says.
 
@@ -147,7 +147,7 @@ def listed_names(given: str | Sequence[str]) -> list[str]:
 
 
 def _asked(
-    directory: Path, name: str, table: Place, purpose: str, given: ProposeKeywords, tell: Reporter
+    directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
 ) -> tuple[Asked, int, Offer]:
     """Check the offer before any file is read; return also the fewest members with which it starts."""
     home = consortium_home(directory)

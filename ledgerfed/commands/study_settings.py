@@ -6,17 +6,16 @@ through a file, so what is signed is what `--write` and `--file` would give.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
-from ledgerfed.commands.founding import init_options_of
-from ledgerfed.commands.init import task_request
-from ledgerfed.commands.init_options import InitOptions
-from ledgerfed.commands.keywords import ModelKeywords, Place, ProposeKeywords
+from ledgerfed.commands.init import Wanted, task_request
+from ledgerfed.commands.keywords import ModelKeywords, Place
 from ledgerfed.commands.own_files import OwnFiles, own_files
 from ledgerfed.commands.signature import declared
+from ledgerfed.commands.task_options import chosen_among
 from ledgerfed.commands.values import source_of
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.join_client import require_named
@@ -25,7 +24,7 @@ from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of
-from ledgerfed.protocol.task import FORECAST
+from ledgerfed.options import Scope
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request, write_proposal
 from ledgerfed.runtime.storage.directory import JOINED
@@ -46,7 +45,7 @@ class Asked:
     name: str
     members: int
     table: Place
-    given: ProposeKeywords
+    given: Mapping[str, Any]
     tell: Reporter
 
 
@@ -56,7 +55,7 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> tuple[str, .
     It raises what `ledgerfed.init` raises.
     """
     given = asked.given
-    wanted = replace(init_options_of(given), task=given["task"] or FORECAST, privacy=given["privacy"])
+    wanted = Wanted.of(given)
     if given["predecessor"] is None:
         source = source_of(asked.table, given)
         task, request = task_request(
@@ -70,12 +69,13 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> tuple[str, .
     return tuple(note.replace("`ledgerfed config show`", "--dry-run") for note in notes)
 
 
-def require_only_file(table: Place, given: ProposeKeywords) -> None:
+def require_only_file(table: Place, given: Mapping[str, Any]) -> None:
     """Raise ConfigurationError if a keyword says what the settings' file says."""
     usual, values = {key: option for key, (_, option) in declared(ModelKeywords).items()}, dict(given)
     named = [
         option.name or key for key, option in usual.items() if values[key] not in (option.default, [], {})
     ]
+    named += chosen_among(given, Scope.FOUNDING)
     named += [key for key in ("task", "privacy") if values[key] is not None]
     if table or named:
         what = "the table" if table else f"--{named[0].replace('_', '-')}"
@@ -85,7 +85,7 @@ def require_only_file(table: Place, given: ProposeKeywords) -> None:
 
 
 def _successor(
-    asked: Asked, predecessor: str, wanted: InitOptions, file: Path
+    asked: Asked, predecessor: str, wanted: Wanted, file: Path
 ) -> tuple[Callable[[Request], Proposal], Request]:
     earlier, files = _earlier(asked, predecessor)
     files = files.changed(source_of(asked.table, asked.given), wanted.modalities, wanted.client)
@@ -134,5 +134,6 @@ def _privacy(earlier: Settings, asked: SecureSettings | None, members: int) -> S
     if members < earlier.members:
         before = replace(before, holders=None, min_members=None)
     if asked.epsilon is None:
-        return before
-    return replace(asked, holders=before.holders, min_members=before.min_members, delta=before.delta)
+        return replace(before, batches=asked.batches or before.batches)
+    delta = asked.delta or before.delta
+    return replace(asked, holders=before.holders, min_members=before.min_members, delta=delta)

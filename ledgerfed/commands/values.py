@@ -7,10 +7,9 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from ledgerfed.commands.keywords import ClientKeywords, Place, PlanKeywords, TableKeywords
+from ledgerfed.commands.keywords import ClientKeywords, Place, TableKeywords
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.tables.source import Source
 
 
@@ -19,14 +18,9 @@ def source_of(place: Place, given: Mapping[str, Any]) -> Source:
     return Source(os.fspath(place), **_among(given, TableKeywords))
 
 
-def client_of(given: ClientKeywords) -> OwnClient:
+def client_of(given: Mapping[str, Any]) -> OwnClient:
     """Return the member's client; InvalidValueError: a keyword is malformed."""
     return OwnClient.named(**_among(given, ClientKeywords))
-
-
-def plan_of(given: PlanKeywords) -> NetworkPlan:
-    """Return a network's plan; InvalidValueError: a value has no meaning."""
-    return NetworkPlan.written(_among(given, PlanKeywords))
 
 
 @contextmanager

@@ -93,7 +93,7 @@ MOVED: Final = {
     ),
     "membership.noise_defaults": "tasks.risk.noise_defaults",
     "membership.risk_defaults": "tasks.risk.defaults",
-    "membership.risk_settings": "tasks.risk.settings protocol.task membership.task",
+    "membership.risk_settings": "tasks.risk.settings tasks.risk.options protocol.task membership.task",
     "membership.thresholds": "tasks.forecast.thresholds",
     "models.pretrained": "models.chronos",
     "node.added_models": "forecasting.plugins forecasting.ensemble",
@@ -185,10 +185,8 @@ MOVED: Final = {
     "runtime.governance": "runtime.members.governance",
     "runtime.handovers": "runtime.members.handovers",
     "runtime.indexing": "runtime.storage.indexing",
-    "runtime.init": "commands.init compat.python.founding",
-    "runtime.init_options": (
-        "runtime.proposal commands.init_options tasks.risk.founding compat.python.founding"
-    ),
+    "runtime.init": "compat.python.founding commands.init",
+    "runtime.init_options": ("runtime.proposal tasks.risk.founding compat.python.founding"),
     "runtime.inputs": "runtime.storage.inputs",
     "runtime.inviting": "runtime.members.inviting",
     "runtime.kept_models": "tasks.forecast.kept_models",

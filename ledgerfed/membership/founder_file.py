@@ -23,6 +23,7 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.network import Links
 from ledgerfed.network.peer import is_loopback
+from ledgerfed.options import settings_of
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.tables.source import Source
@@ -30,9 +31,6 @@ from ledgerfed.tunnel.address import PREFIX
 
 NO_TABLE: Final = Source("")
 """The source of a member whose own code reads its data."""
-FAMILY: Final = """\
-family = {}  # your local model: "auto" selects one for each series; `ledgerfed models` lists the names
-"""
 MIN_CASES: Final = """\
 min_cases = {min_cases}  # a member with fewer rows, or patients or machines, in a batch sits it out
 """
@@ -111,6 +109,23 @@ def setting_lines(values: Mapping[str, Any], comments: Mapping[str, str] | None 
     remarks = {name: f"  # {comment}" for name, comment in (comments or {}).items()}
     given = {name: value for name, value in values.items() if value is not None}
     return "".join(f"{name} = {spelled(value)}{remarks.get(name, '')}\n" for name, value in given.items())
+
+
+def declared_lines(value: Any, *names: str) -> str:
+    """Return the lines of a dataclass's declared settings, or of those with these names."""
+    declared = settings_of(type(value))
+    return setting_lines({name: getattr(value, name) for name in names or declared}, comments_of(type(value)))
+
+
+def template_of(group: type, *names: str) -> str:
+    """Return the lines of these declared settings, with {NAME} in place of each value."""
+    comments = comments_of(group)
+    return "".join(f"{name} = {{{name}}}  # {comments[name]}\n" for name in names)
+
+
+def comments_of(*groups: type) -> dict[str, str]:
+    """Return the comment on each setting that these dataclasses declare."""
+    return {name: one.comment for name, one in settings_of(*groups).items()}
 
 
 def spelled_values(values: Mapping[str, Any]) -> dict[str, str]:

@@ -18,7 +18,7 @@ from typing import Any, Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError, shown_url
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.ledger.endpoint import is_endpoint
-from ledgerfed.membership.founder_file import FAMILY, Founder, FounderFile, setting_lines, spelled_values
+from ledgerfed.membership.founder_file import Founder, FounderFile, setting_lines, spelled_values
 from ledgerfed.membership.modality_tables import (
     file_text,
     modality_text,
@@ -205,7 +205,7 @@ def _without_replaced_family(text: str) -> str:
 
     Earlier releases wrote no family, so programs add that line, and TOML allows a key once.
     """
-    default = FAMILY.format(spelled(AUTO)).rstrip()
+    default = f"family = {spelled(AUTO)}  # your local model"
     several = len(re.findall(r"^\s*family\s*=", text, re.MULTILINE)) > 1
     return text.replace(default, f"# {default}", 1) if several else text
 

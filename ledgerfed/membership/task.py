@@ -17,7 +17,14 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import fewest_updates, hostile_bound, updates_among
-from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines, privacy_lines, setting_lines
+from ledgerfed.membership.founder_file import (
+    Chosen,
+    FounderFile,
+    Lines,
+    comments_of,
+    privacy_lines,
+    setting_lines,
+)
 from ledgerfed.membership.secure_defaults import fewest_summands
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.privacy import OPEN
@@ -65,7 +72,7 @@ class TaskSettings(ABC):
         del size
         client = founder.client
         return Lines(
-            model=setting_lines(founder.decisions.own_document()),
+            model=setting_lines(founder.decisions.own_document(), comments_of(self.settings)),
             privacy=privacy_lines(founder.decisions.privacy),
             own=setting_lines({"options": client.options} if client else {}),
         )

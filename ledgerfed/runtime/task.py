@@ -66,8 +66,10 @@ class Recorder(Protocol):
 class Task(TaskSettings):
     """A task from `init` to its results. What a member can mend raises a LedgerFedError with the remedy."""
 
+    SETTING_GROUPS: ClassVar[tuple[type, ...]] = ()
+    """Dataclasses besides `settings` whose fields declare settings; a `Request` has them in its `options`."""
     INIT_OPTIONS: ClassVar[tuple[str, ...]] = ()
-    """The `options` of a `Request` that the task takes; `init` refuses any other."""
+    """The settings of ledgerfed's own tasks that this one takes too; "plan" is a network's, as one value."""
 
     TRAINS_EVERY_ROUND: ClassVar[bool] = False
     """Whether rounds follow each other without new data, so that `status` counts on members who train."""

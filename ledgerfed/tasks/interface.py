@@ -5,6 +5,7 @@ from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.sum_plan import SumSettings
 from ledgerfed.neural.learner import Evaluated, Learner, Trained
+from ledgerfed.options import setting
 from ledgerfed.protocol.totals import Ask, FixedPlan, Progress, Quantity
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site
@@ -43,6 +44,7 @@ __all__ = [
     "Trained",
     "VectorSettings",
     "VectorTask",
+    "setting",
     "table_patients",
     "totals_of",
 ]

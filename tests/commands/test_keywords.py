@@ -7,10 +7,8 @@ import pytest
 from support.node_processes import called
 
 import ledgerfed as lf
-from ledgerfed.commands import founding, node
-from ledgerfed.commands.init_options import InitOptions
+from ledgerfed.commands import init, node
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.tables.source import Source
 
 TABLE = {"target": "y", "time": "t", "series": "s", "query": "q", "freq": "D", "agg": "sum"}
@@ -38,7 +36,7 @@ def calls(monkeypatch, tmp_path):
         raise ReachedError
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(founding, "write_task_settings", record)
+    monkeypatch.setattr(init, "write_task_settings", record)
     monkeypatch.setattr(node, "run_partner", record)
     monkeypatch.setattr(node, "start_node", record)
     monkeypatch.setattr(node.Invitation, "from_text", str)
@@ -58,19 +56,20 @@ def test_init_passes_each_option_on(calls):
     flags = "--name n --members 5 --file f.toml --task cox --modality labs=l.csv --horizon 7 --publish-units"
     flags += " --family ar --privacy open --epsilon 2 --rule median --top-k 0.5 --bits 8 --gossip-steps 1"
     flags += " --predictors age --ignore id --categories sex --min-events 3"
-    same = {"task": "cox", "modalities": {"labs": "l.csv"}, "horizon": "7", "publish_units": True}
-    same |= {"family": "ar", "privacy": "open", "epsilon": 2.0, "min_events": 3}
-    same |= {"predictors": ["age"], "ignore": ["id"], "categories": ["sex"]}
-    plan = {"rule": "median", "top_k": 0.5, "bits": 8, "gossip_steps": 1}
-    keywords = TABLE | CLIENT | same | plan | {"name": "n", "members": 5, "file": "f.toml"}
+    same = {"task": "cox", "modalities": {"labs": "l.csv"}, "privacy": "open"}
+    chosen = {"horizon": "7", "publish_units": True, "family": "ar", "epsilon": 2.0, "min_events": 3}
+    chosen |= {"predictors": ["age"], "ignore": ["id"], "categories": ["sex"]}
+    chosen |= {"rule": "median", "top_k": 0.5, "bits": 8, "gossip_steps": 1}
+    keywords = TABLE | CLIENT | same | chosen | {"name": "n", "members": 5, "file": "f.toml"}
     line = ["init", "a.csv", *TABLE_FLAGS, *CLIENT_FLAGS.split(), *flags.split()]
     found = both(calls, line, lambda: lf.init("a.csv", keep_unusual=True, **keywords))
-    options = InitOptions(client=OwnClient(**CLIENT), plan=NetworkPlan.written(plan), **same)
-    assert found == (Path("f.toml"), SOURCE, "n", 5, options, {})
+    wanted = init.Wanted(client=OwnClient(**CLIENT), chosen=chosen, **same)
+    assert found == (Path("f.toml"), SOURCE, "n", 5, wanted, {})
 
 
-def test_the_defaults_of_init_are_those_of_its_values(calls):
-    assert both(calls, ["init"], lf.init) == (Path("federation.toml"), Source(""), None, 4, InitOptions(), {})
+def test_init_chooses_no_setting_by_itself(calls):
+    wanted = init.Wanted(task="forecast", privacy=None, modalities={}, client=OwnClient(), chosen={})
+    assert both(calls, ["init"], lf.init) == (Path("federation.toml"), Source(""), None, 4, wanted, {})
 
 
 def test_join_passes_each_option_on(calls):

@@ -229,7 +229,7 @@ def test_init_pins_the_chosen_columns_and_names_the_file_once(tmp_path, monkeypa
     founder = read_founder(Path("federation.toml"))
     assert (founder.places, founder.modalities["attributes"].chosen["variables"]) == ({}, BASELINE)
     assert "attributes: AGE" in called("config", "show").out
-    assert "belong to --task risk" in called("init", "north.csv", "--predictors", "AGE", "--file", "x").err
+    assert "belongs to --task risk" in called("init", "north.csv", "--predictors", "AGE", "--file", "x").err
 
 
 def test_patients_without_a_date_of_death_are_no_header(tmp_path):

@@ -77,6 +77,11 @@ def site(name, **options):
     return Site(home=Path(name), source=Source(f"{name}.csv"), tell=None, client=OwnClient(options=options))
 
 
+def stake(**options):
+    task = task_named("defect_rate")
+    return task.stake(site("north", **options), task.settings(name="defects", members=4))
+
+
 def test_the_example_imports_only_public_names():
     source = ast.walk(ast.parse((EXAMPLE / "defect_rate.py").read_text()))
     modules = {node.module for node in source if isinstance(node, ast.ImportFrom)}
@@ -98,10 +103,34 @@ def test_the_example_hides_by_default_and_gives_the_pooled_figures():
     assert found | {"spread": (squares / lots) ** 0.5} == pooled(*FOUR)
 
 
+def test_the_examples_setting_is_a_typed_flag_a_keyword_and_a_line_of_the_file():
+    assert "--most-parts" not in done("init --help")
+    assert "The task defect_rate:\n  --most-parts <int>" in done("init --task defect_rate --help")
+    assert "--most-parts" in done("study propose --task=defect_rate --help")
+    done("init north.csv --most-parts 3000 --task defect_rate")
+    lf.init("north.csv", task="defect_rate", most_parts=3000, file="second.toml")
+    for file in map(Path, ("federation.toml", "second.toml")):
+        assert "most_parts = 3000  # the most parts that a lot may have\n" in file.read_text()
+        assert read_founder(file).decisions.configuration(4, 1.0).plan.sums[0][1].bound == 3000
+
+
+@pytest.mark.parametrize(
+    ("flags", "said"),
+    [
+        ("--task defect_rate --most-parts many", "Invalid value for '--most-parts'"),
+        ("--task defect_rate --most-parts 0", "most_parts is a whole number from 1 on, got 0"),
+        ("--task defect_rate --most-parts 600", "north.csv needs lots of 1 to 600 parts"),
+        ("--task defect_rate --ridge 1", "--ridge belongs to --task risk, and the task 'defect_rate' has no"),
+        ("--most-parts 600", "No such option"),
+    ],
+)
+def test_a_wrong_setting_gets_one_line_and_no_file(flags, said):
+    assert said in refusal(f"init north.csv {flags}")
+    assert not Path("federation.toml").exists()
+
+
 def test_options_set_a_members_stake():
-    assert task_named("defect_rate").stake(site("north", size=40, allow_restart=True), None) == Stake(
-        40, True
-    )
+    assert stake(size=40, allow_restart=True) == Stake(40, True)
 
 
 @pytest.mark.parametrize(
@@ -116,7 +145,7 @@ def test_options_set_a_members_stake():
 )
 def test_an_option_without_meaning_is_refused(options, said):
     with pytest.raises(lf.InvalidValueError, match=said):
-        task_named("defect_rate").stake(site("north", **options), None)
+        stake(**options)
 
 
 def test_a_setting_of_other_secure_sums_is_refused():

@@ -74,7 +74,7 @@ def test_a_plug_in_has_its_own_keys_and_options_and_names_itself_in_the_configur
 def test_a_plug_in_refuses_the_options_of_other_tasks(installed):
     installed()
     ended = called("init", "north.csv", "--task", "means", "--horizon", "30d")
-    assert "the task 'means' has no use for --horizon" in ended.err
+    assert "the task 'means' has no use for it" in ended.err
     assert not Path("federation.toml").exists()
 
 

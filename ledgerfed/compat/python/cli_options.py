@@ -11,13 +11,13 @@ from functools import partial
 from typing import Annotated
 
 from ledgerfed.cli.flags import flag
-from ledgerfed.commands.keywords import ColumnKeywords, InitKeywords, ReadingKeywords
+from ledgerfed.commands.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
 from ledgerfed.compat.python import network_options
 
 __all__ = ["Country", "Family", "Query", "listed", "network_options", "partial", "replace"]
 
 Country = Annotated[str | None, flag(ReadingKeywords, "country")]
-Family = Annotated[str | None, flag(InitKeywords, "family")]
+Family = Annotated[str | None, flag(JoinKeywords, "family")]
 Query = Annotated[str | None, flag(ColumnKeywords, "query")]
 
 

@@ -11,9 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ledgerfed.commands.init import write_task_settings
-from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.compat.python.calls import amends
+from ledgerfed.compat.python.init_options import Wanted, write_task_settings
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.founder_file import Founder, FounderFile
@@ -48,7 +47,6 @@ from ledgerfed.tasks.transformer.task import TransformerTraining, transformer_wo
 
 AnyDecisions = Decisions | RiskDecisions | NetworkDecisions
 decisions_class = settings_class
-Wanted = InitOptions
 
 
 def task_of(config: FederationConfig) -> str:
@@ -78,7 +76,7 @@ def write_settings(
 
 
 def write_network_settings(
-    file: Path, source: Source, name: str | None, members: int, wanted: InitOptions, tell: Reporter | None
+    file: Path, source: Source, name: str | None, members: int, wanted: Wanted, tell: Reporter | None
 ) -> Written:
     """Write the settings for the founder's own client, or for the Transformer."""
     client = replace(wanted.client, client=wanted.client.client or TRANSFORMER)

@@ -7,20 +7,23 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from ledgerfed.cli.flags import flag
-from ledgerfed.commands.keywords import ClientKeywords, PlanKeywords
+from ledgerfed.cli.flags import flag, flag_of
+from ledgerfed.commands.keywords import ClientKeywords
+from ledgerfed.commands.signature import of_tasks
 from ledgerfed.membership.own_client import OwnClient, named_options
+from ledgerfed.options import Scope
 
+_OF_PLAN = of_tasks(Scope.EPOCH)
 Client = Annotated[str | None, flag(ClientKeywords, "client")]
 Python = Annotated[str | None, flag(ClientKeywords, "python")]
 TimeLimit = Annotated[float | None, flag(ClientKeywords, "time_limit")]
 Options = Annotated[list[str] | None, flag(ClientKeywords, "options")]
 Config = Annotated[list[str] | None, flag(ClientKeywords, "config")]
 Public = Annotated[str | None, flag(ClientKeywords, "public")]
-Rule = Annotated[str | None, flag(PlanKeywords, "rule")]
-TopK = Annotated[float | None, flag(PlanKeywords, "top_k")]
-Bits = Annotated[int | None, flag(PlanKeywords, "bits")]
-GossipSteps = Annotated[int | None, flag(PlanKeywords, "gossip_steps")]
+Rule = Annotated[str | None, flag_of("rule", *_OF_PLAN["rule"])]
+TopK = Annotated[float | None, flag_of("top_k", *_OF_PLAN["top_k"])]
+Bits = Annotated[int | None, flag_of("bits", *_OF_PLAN["bits"])]
+GossipSteps = Annotated[int | None, flag_of("gossip_steps", *_OF_PLAN["gossip_steps"])]
 
 
 def own_client(

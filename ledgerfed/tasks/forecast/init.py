@@ -19,6 +19,7 @@ from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.profile import Survey
 from ledgerfed.tasks.forecast.first_settings import FEWEST_PEOPLE, are_people, decide
+from ledgerfed.tasks.forecast.lines import with_options
 from ledgerfed.tasks.forecast.log_transform import in_logarithms
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.table_task import about_privacy
@@ -63,7 +64,9 @@ def surveyed(request: Request) -> tuple[Founder, Survey, tuple[Encoding, ...]]:
     require_family(family)
     found, encodings = survey_with(valid_source(source), places, work=work_in(None, request.tell))
     founder = request.founder(
-        decide(found, request.name, request.members, source.country, encodings),
+        with_options(
+            decide(found, request.name, request.members, source.country, encodings), request.options
+        ),
         subject=found.target,
         source=replace(source, country=None),  # it is the federation's
         family=family,

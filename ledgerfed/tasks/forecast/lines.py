@@ -3,29 +3,40 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import PAST
 from ledgerfed.exchange.observed import Observed
-from ledgerfed.membership.founder_file import FAMILY, FounderFile, Lines, privacy_lines, spelled_values
+from ledgerfed.membership.founder_file import (
+    FounderFile,
+    Lines,
+    comments_of,
+    declared_lines,
+    privacy_lines,
+    setting_lines,
+    spelled_values,
+)
 from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.secure_settings import OF_RISK
 from ledgerfed.membership.table_options import OPTIONS
+from ledgerfed.options import settings_of
+from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import RISK
 from ledgerfed.series.frequency import Frequency, Rule
+from ledgerfed.tasks.forecast.options import ForecastOptions
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 
 _FORECAST: Final = """\
 target = {target}  # the column that every member forecasts
-unit = {unit}  # what it counts, such as "riders"; the same for everybody
-{magnitude}logarithm = {logarithm}  # true: ups and downs grow with the level, as sales do; false: they do not
+{unit}{magnitude}\
+logarithm = {logarithm}  # true: ups and downs grow with the level, as sales do; false: they do not
 step = {step}  # from one row to the next
 columns = {columns}  # further columns, known for the days to come; every member needs them
 flags = {flags}  # the same, for columns of 0 and 1 such as holidays
 {calendar}{observed}rows = {rows}  # how many rows an ordinary member has
-horizon = {horizon}  # how many rows ahead members forecast after each round
-every = {every}  # {of_every}
+{horizon}every = {every}  # {of_every}
 """
 _COUNTRY: Final = """\
 country = {}  # its public holidays are a column; a member may name its own country, or a region as "DE-BY"
@@ -38,9 +49,6 @@ _OBSERVED: Final = """\
 observed = [  # known up to the present, and used so many rows later; a member may lack them
 {}]
 """
-_MIN_SERIES: Final = """\
-min_series = {min_series}  # who has fewer series sends nothing; 5 or more where each is a person
-"""
 _SIZE: Final = (
     "magnitude = {}  # tells partners that your values are around 10^{}, and warns who counts otherwise\n"
 )
@@ -48,16 +56,16 @@ _SIZE: Final = (
 
 def forecast_lines(decisions: Decisions, family: str, size: int | None) -> Lines:
     """Return the lines of a new file; `size` is the power of ten of the founder's values, for a comment."""
-    of_every = "there is a round when so much is new"
+    of_every = comments_of(ForecastOptions)["every"]
     if decisions.privacy is not None:
         of_every = (
             "no effect under secure aggregation: there is a round when enough members have a whole batch"
         )
     return Lines(
         model=series_text(decisions, of_every, size),
-        least=_MIN_SERIES.format(min_series=decisions.min_series),
+        least=_line(decisions, "min_series"),
         privacy=privacy_lines(decisions.privacy),
-        own=FAMILY.format(spelled(family)),
+        own=family_line(family),
     )
 
 
@@ -69,12 +77,32 @@ def series_text(decisions: Decisions, of_every: str, size: int | None = None) ->
     country = _COUNTRY.format(spelled(decisions.country)) if decisions.country else ""
     yearly = _YEARLY if decisions.yearly else ""
     optional = {
+        "unit": _line(decisions, "unit"),
+        "horizon": _line(decisions, "horizon"),
         "magnitude": _magnitude_text(decisions.magnitude, size),
         "calendar": country + yearly,
         "observed": _observed_text(decisions.observed),
         "of_every": of_every,
     }
     return _FORECAST.format_map(values | optional)
+
+
+def family_line(family: str) -> str:
+    """Return the line of `[own]` on the member's local model."""
+    return declared_lines(ForecastOptions(family=family), "family")
+
+
+def with_options(decisions: Decisions, options: Mapping[str, Any]) -> Decisions:
+    """Return the decisions with the settings that a founder has chosen; InvalidValueError: one is wrong."""
+    declared = settings_of(ForecastOptions)
+    chosen = {key: declared[key].read(options[key]) for key in field_names(Decisions) if key in options}
+    if "every" in chosen:
+        chosen["every"] = _spans({"step": str(decisions.frequency), "every": chosen["every"]})["every"]
+    return replace(decisions, **chosen)
+
+
+def _line(decisions: Decisions, name: str) -> str:
+    return setting_lines({name: getattr(decisions, name)}, comments_of(ForecastOptions))
 
 
 def _magnitude_text(told: int | None, size: int | None) -> str:

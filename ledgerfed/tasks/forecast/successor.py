@@ -9,6 +9,7 @@ from ledgerfed.membership.modality_tables import settings_of, spelled
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.tasks.forecast.init import choices_of, surveyed
+from ledgerfed.tasks.forecast.lines import with_options
 from ledgerfed.tasks.forecast.settings import Decisions
 
 
@@ -23,7 +24,7 @@ def succeed(request: Request, earlier: Decisions) -> Proposal:
     kept = [one for one in earlier.encodings if one.name in places]
     observed = [one for one in earlier.observed if one.modality == PAST or one.modality in places]
     decisions = replace(
-        earlier,
+        with_options(earlier, request.options),
         target=found.target,
         country=source.country or earlier.country,
         observed=(*observed, *(one for one in found.observed if one.modality in added)),

@@ -33,6 +33,7 @@ from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, s
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
 from ledgerfed.tasks.forecast.lines import forecast_lines, read_decisions
 from ledgerfed.tasks.forecast.member import Member, open_node
+from ledgerfed.tasks.forecast.options import GROUPS
 from ledgerfed.tasks.forecast.own_table import tell_table
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.forecast.thresholds import derived
@@ -43,7 +44,7 @@ class Forecasting(Task):
     """Members bring tables of series. The scheme is `information`, open or in secure sums."""
 
     settings = Decisions
-    INIT_OPTIONS = ("family",)
+    SETTING_GROUPS = GROUPS
 
     def read(self, file: FounderFile) -> Chosen:
         require_no_client(file)

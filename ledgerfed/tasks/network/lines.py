@@ -6,33 +6,17 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.founder_file import FounderFile, setting_lines
+from ledgerfed.membership.founder_file import FounderFile, comments_of, setting_lines
 from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.own_port import OwnPorts
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.document import field_names
+from ledgerfed.tasks.network.options import Rounds
 from ledgerfed.tasks.network.settings import NO_SECURE_SUMS, WINDOW_SECONDS, NetworkDecisions
 
-_OF_ROUNDS: Final = {
-    "rule": "how the admitted updates become the next model; docs/how-to/networks.md lists the rules",
-    "top_k": "the share of its differences that a member sends, such as 0.05; the rest follow later",
-    "bits": "8 or 16, for each difference",
-    "gossip_steps": "so many times members train and average with their neighbours before a round",
-    "stale_rounds": "a slow member's update still counts so many rounds later",
-    "stale_discount": "the factor on its weight for each of them",
-    "rounds": "the training is finished after so many certified rounds",
-    "patience": "or when most members' losses have not fallen for so many rounds",
-    "fraction": "the share of the members that is drawn to train in a round",
-    "optimizer": "the server optimiser that acts on the rule's step; an epoch may change only its numbers",
-    "server_learning_rate": "the factor on its move",
-    "server_momentum": "the share of its last move that it repeats; 0 is none",
-    "beta_1": "the decay of its first moment",
-    "beta_2": "the decay of its second moment",
-    "tau": "what it adds to the root of that",
-    "proximal_mu": "the weight of FedProx's term; clients get it in `config`, and no epoch changes it",
-}
+_OF_ROUNDS: Final = comments_of(Rounds)
 _OF_WINDOWS: Final = {
     "commit_seconds": "the longest wait for updates; nobody can change these three later",
     "score_seconds": "for scores: each validator pulls all updates and evaluates them",

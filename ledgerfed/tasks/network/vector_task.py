@@ -12,7 +12,7 @@ from typing import ClassVar
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.course_notes import course_in_words
 from ledgerfed.membership.data_use import DataUse
-from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
+from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, comments_of, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import Settings
@@ -78,7 +78,7 @@ class VectorTask(Task):
         decisions = decisions_of(founder)
         inherited = {"task", *field_names(NetworkDecisions)}
         added = {key: value for key, value in decisions.own_document().items() if key not in inherited}
-        model = network_text(decisions, None) + setting_lines(added)
+        model = network_text(decisions, None) + setting_lines(added, comments_of(self.settings))
         return Lines(model=model, own=super().lines(founder, size).own)
 
     def resized(

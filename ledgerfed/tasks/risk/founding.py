@@ -27,7 +27,8 @@ from ledgerfed.runtime.storage.directory import BASIS, founded
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import risk_data
-from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
+from ledgerfed.tasks.risk.options import RiskPlan
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 
 def proposed(

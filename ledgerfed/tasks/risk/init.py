@@ -8,10 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.first_names import name_after
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
+from ledgerfed.options import given_for
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.one_table import own_columns
 from ledgerfed.runtime.proposal import Proposal, Request
@@ -25,7 +25,8 @@ from ledgerfed.tasks.risk.founding import (
     proposed,
     ranges_in_words,
 )
-from ledgerfed.tasks.risk.settings import DESCENT, RiskDecisions, RiskPlan
+from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan, refuse_open_limits, require_fit
+from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.table_task import about_privacy
 
 
@@ -56,21 +57,19 @@ def risk_founder(request: Request) -> Founder:
     named = (options.get(name, ()) for name in ("predictors", "ignore", "categories"))
     modalities = {name: ModalitySettings("", chosen) for name, chosen in own_columns(places, *named).items()}
     modalities |= {name: ModalitySettings(place) for name, place in places.items()}
-    plan = RiskPlan(horizon=options.get("horizon", ""), publish_units=options.get("publish_units", False))
-    if "min_events" in options:
-        if request.privacy is not None:
-            raise ConfigurationError(
-                "--min-events concerns open updates; with secure aggregation, leave it out"
-            )
-        plan = replace(plan, min_events=options["min_events"])
+    plan, privacy = RiskPlan(**given_for(RiskPlan, options)), request.privacy
+    if privacy is not None:
+        refuse_open_limits(options)
+    has_own_sums = privacy is not None and bool(privacy.batches or privacy.epsilon)
+    require_fit(options.get("fit"), is_hidden=privacy is not None, has_own_sums=has_own_sums)
     usual_name = "risk" if target == "y" else name_after(target)
-    has_plain_sums = request.privacy is not None and request.privacy.epsilon is None
+    has_plain_sums = privacy is not None and privacy.epsilon is None
     decisions = RiskDecisions(
         name=request.name or usual_name,
         target=target,
         members=request.members,
-        privacy=request.privacy,
-        fit=DESCENT if has_plain_sums else None,
+        privacy=privacy,
+        fit=options.get("fit", ONE_PASS if has_own_sums else DESCENT) if has_plain_sums else None,
     )
     return request.founder(decisions, subject=f"{target} outcomes events", modalities=modalities, plan=plan)
 

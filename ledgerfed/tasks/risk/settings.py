@@ -6,53 +6,21 @@ founder's files, and travels to partners in `RiskDecisions`.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from math import log2
-from typing import Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Self
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import without_unset
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import RISK
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
+from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS
 from ledgerfed.tasks.risk.sum_defaults import SPARE, with_risk_sums
-
-DESCENT, ONE_PASS = "descent", "one-pass"
-_KINDS: Final = {bool: "true or false", int: "a whole number from 1 on", str: "a text"}
-
-
-@dataclass(frozen=True, slots=True)
-class RiskPlan:
-    """The model that the founder asks for; the fields are those of `risk.options.RiskOptions`.
-
-    With `publish_units`, the centres and scales of the founder's features become public.
-    """
-
-    horizon: str = ""
-    every: str = ""
-    ridge: str = AUTO
-    site_intercepts: bool = False
-    nonlinear: bool = True
-    min_events: int = 5
-    min_units: int = 2
-    publish_units: bool = False
-
-    def __post_init__(self) -> None:
-        for field in fields(self):
-            value, kind = getattr(self, field.name), type(field.default)
-            if type(value) is not kind or (type(value) is int and value < 1):
-                raise InvalidValueError(f"{field.name} is {_KINDS[kind]}, got {value!r}")
-
-    @classmethod
-    def taken_from(cls, document: dict[str, Any]) -> RiskPlan:
-        """Return the plan in a file's settings, and remove its keys; a number may stand for its text."""
-        given = {field.name: document.pop(field.name) for field in fields(cls) if field.name in document}
-        numbers = [name for name in ("horizon", "every", "ridge") if type(given.get(name)) in (int, float)]
-        return cls(**given | {name: str(given[name]) for name in numbers})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,15 +7,17 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings, settings_of, spelled
 from ledgerfed.modalities.source import plain
+from ledgerfed.options import given_for
+from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.risk.one_table import ATTRIBUTES, own_encoding
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
-from ledgerfed.tasks.risk.settings import DESCENT, ONE_PASS, RiskDecisions, RiskPlan
+from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 _OF_VARIABLES: Final = ("variables", "levels", "flags", "missing")
 """The settings of an encoder that list its variables, or have them as keys."""
@@ -43,11 +45,12 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
         for name, one in asked.modalities.items()
         if name not in modalities and not (name == ATTRIBUTES and own is not None)
     }
+    fit = request.options.get("fit", _fit(earlier))
     founder = replace(
         asked,
-        decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=_fit(earlier)),
+        decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=fit),
         modalities=modalities | added,
-        plan=_plan(basis, asked, request.options),
+        plan=_plan(basis, request.options),
     )
     proposal = proposal_of(founder, request)
     notes = (f"left out: the modality {name!r}; --modality {name}=FILE keeps it" for name in lacking)
@@ -59,19 +62,14 @@ def _fit(earlier: RiskDecisions) -> str:
     return DESCENT if earlier.privacy is None or earlier.privacy.batches is None else ONE_PASS
 
 
-def _plan(basis: RiskBasis, asked: Founder, options: Mapping[str, Any]) -> RiskPlan:
-    horizon = options.get("horizon", basis.horizon)
+def _plan(basis: RiskBasis, options: Mapping[str, Any]) -> RiskPlan:
+    """Return the plan that gives the earlier basis, with the settings that are chosen anew."""
+    kept = {name: getattr(basis, name) for name in field_names(RiskPlan) if hasattr(basis, name)}
     could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
-    return RiskPlan(
-        horizon=horizon,
-        every=basis.every if horizon == basis.horizon else "",
-        ridge=basis.ridge,
-        site_intercepts=basis.site_intercepts,
-        nonlinear=_bends(basis) or not could_bend,
-        min_events=options.get("min_events", basis.min_events),
-        min_units=basis.min_units,
-        publish_units=asked.plan.publish_units,
-    )
+    kept["nonlinear"] = _bends(basis) or not could_bend
+    if options.get("horizon", basis.horizon) != basis.horizon:
+        del kept["every"]
+    return RiskPlan(**kept | given_for(RiskPlan, options))
 
 
 def _bends(basis: RiskBasis) -> bool:

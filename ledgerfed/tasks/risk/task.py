@@ -32,7 +32,8 @@ from ledgerfed.tasks.risk.founding import decisions_of, outcomes_source, settled
 from ledgerfed.tasks.risk.lines import read_decisions, risk_lines
 from ledgerfed.tasks.risk.member import RiskMember, open_risk
 from ledgerfed.tasks.risk.noise_defaults import fewest_noisy
-from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
+from ledgerfed.tasks.risk.options import GROUPS, RiskPlan
+from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.table_task import require_no_client, require_table
 
 
@@ -41,7 +42,7 @@ class RiskPrediction(Task):
 
     settings = RiskDecisions
     GATHERS_BATCHES = True
-    INIT_OPTIONS = ("horizon", "publish_units", "predictors", "ignore", "categories", "min_events")
+    SETTING_GROUPS = GROUPS
 
     def read(self, file: FounderFile) -> Chosen:
         require_no_client(file)

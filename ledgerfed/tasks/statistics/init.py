@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import read_toml
@@ -47,14 +47,15 @@ def propose(request: Request, earlier: StatisticsSettings | None = None) -> Prop
         name=request.name or "study", members=request.members, privacy=request.privacy
     )
     if named is None and earlier is None:
-        template = WrittenPlan(offered=_columns_of(request.source))
+        template = WrittenPlan(offered=_columns_of(request.source), **request.options)
         choices = tuple(_about_template(settings, request.file))
         return Proposal(request.founder(settings, subject=_SUBJECT, plan=template), choices=choices)
     before = None if earlier is None else as_written(earlier.require_plan())
     if named is None and before is not None:
-        written, plan = before, before.finished()
+        written = replace(before, **request.options)
+        plan = written.finished()
     else:
-        written, plan = _read_plan(Path(str(named)), before)
+        written, plan = _read_plan(Path(str(named)), before, request.options)
     settings = replace(settings, plan=plan)
     return Proposal(
         request.founder(settings, subject=_SUBJECT, plan=written),
@@ -67,11 +68,14 @@ def propose(request: Request, earlier: StatisticsSettings | None = None) -> Prop
     )
 
 
-def _read_plan(path: Path, before: WrittenPlan | None = None) -> tuple[WrittenPlan, AnalysisPlan]:
+def _read_plan(
+    path: Path, before: WrittenPlan | None, chosen: Mapping[str, Any]
+) -> tuple[WrittenPlan, AnalysisPlan]:
     document = read_toml(path, f"correct --option {PLAN}=FILE, or leave it out to get a template")
     try:
         written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
         require_known(document, KEYS, "part of a plan")
+        written = replace(written, **chosen)
         return written, written.finished()
     except InvalidValueError as error:
         raise ConfigurationError(f"{path}: {error}") from error

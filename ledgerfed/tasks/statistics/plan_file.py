@@ -8,16 +8,14 @@ from difflib import get_close_matches
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.founder_file import Lines, setting_lines
+from ledgerfed.membership.founder_file import Lines, declared_lines, setting_lines
 from ledgerfed.membership.modality_tables import spelled, toml_key
-from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.document import field_names
+from ledgerfed.tasks.statistics.options import Controls
 from ledgerfed.tasks.statistics.planning import make_plan
 
-CONTROLS: Final = {
-    "min_cell": "smaller counts are redacted in what is released; members see them all",
-    "round_to": "released counts are rounded to a multiple of it",
-    "rows_per_column": "a model needs so many complete rows for each of its terms",
-}
+CONTROLS: Final = field_names(Controls)
 KEYS: Final = (*CONTROLS, "columns", "analysis")
 _CODEBOOK: Final = """
 # The codebook: a range or levels for each column that an analysis uses. All members and auditors read it, so
@@ -61,15 +59,12 @@ _EXAMPLES: Final = """\
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class WrittenPlan:
+class WrittenPlan(Controls):
     """The values of the `KEYS`, not yet checked.
 
     `offered` are the founder's columns for a template, each with the key that its entry is likely to need.
     """
 
-    min_cell: Any = 5
-    round_to: Any = ROUND_TO
-    rows_per_column: Any = 10
     columns: Mapping[str, Any] = field(default_factory=dict)
     analysis: Sequence[Any] = ()
     offered: Mapping[str, str] = field(default_factory=dict)
@@ -99,8 +94,7 @@ class WrittenPlan:
 
     def lines(self) -> Lines:
         """Return the plan's lines of a new `federation.toml`; without analyses, a template."""
-        controls = setting_lines({key: getattr(self, key) for key in CONTROLS}, CONTROLS)
-        return Lines(model="", least=controls, tables="".join(self._tables()))
+        return Lines(model="", least=declared_lines(self), tables="".join(self._tables()))
 
     def _tables(self) -> Iterator[str]:
         yield _CODEBOOK

@@ -23,6 +23,7 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.study import shown_tables, with_neighbours
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.membership.sum_plan import sum_configuration
+from ledgerfed.options import simulates
 from ledgerfed.protocol.analysis_plan import GAUSSIAN, ROUND_TO, AnalysisPlan
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
@@ -41,6 +42,7 @@ from ledgerfed.tables.frame_columns import opened, require_columns
 from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
+from ledgerfed.tasks.statistics.options import GROUPS
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
 from ledgerfed.tasks.statistics.plan_file import CONTROLS
 from ledgerfed.tasks.statistics.planning import make_plan
@@ -61,17 +63,16 @@ OPEN: Final = "open"
 _NAMED: Final = 12
 
 
+@simulates(*GROUPS)
 def simulate_statistics(
     df: Any,
     member_col: str = "member",
     *,
     privacy: str = SECURE_SUM,
     columns: Mapping[str, Mapping[str, Any]] | None = None,
-    min_cell: int = 5,
-    round_to: int = ROUND_TO,
-    rows_per_column: int = 10,
     workspace: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
+    **chosen: Any,
 ) -> Study:
     """Return a study among the members that `member_col` names, whose analyses equal the pooled ones.
 
@@ -80,12 +81,10 @@ def simulate_statistics(
         privacy: "secure-sum" opens only the totals; with "open", every member's own figures are public.
         columns: the codebook, such as {"age": {"range": [18, 110]}, "arm": {"levels": ["a", "b"]}}. What
             it leaves out is derived from the frame.
-        min_cell: a result's `release()` redacts smaller counts; 0 redacts none.
-        round_to: it rounds the other counts to a multiple of this.
-        rows_per_column: a model needs so many complete rows for each of its terms.
         workspace: a new directory. Each analysis then runs among nodes on a chain, with the cryptography, in
             a folder of its own there, for `ledgerfed results`, `serve` and `audit`.
         on_progress: is told each round of an analysis; by default a terminal shows them.
+        chosen: the task's settings, such as `min_cell` for `release()` (docs/reference/settings.md).
 
     docs/how-to/statistics.md has the methods.
     Raises:
@@ -106,9 +105,7 @@ def simulate_statistics(
         require_empty(home)
     return Study(
         privacy=privacy,
-        min_cell=min_cell,
-        round_to=round_to or 0,
-        rows_per_column=rows_per_column,
+        **chosen | {"round_to": chosen["round_to"] or 0},
         _table=table,
         _members=_members_of(table[member_col], MOST_MEMBERS if home is None else MOST_FOUNDERS),
         _columns=dict(columns or {}),

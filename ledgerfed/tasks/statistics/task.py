@@ -35,6 +35,7 @@ from ledgerfed.tasks.statistics import init
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.data_use import data_use
 from ledgerfed.tasks.statistics.member import StatisticsMember
+from ledgerfed.tasks.statistics.options import GROUPS
 from ledgerfed.tasks.statistics.own_rows import (
     APPROVED,
     FOLDER,
@@ -65,6 +66,7 @@ class MultiCentreStatistics(SummingTask):
     """Members bring one table each, and answer a plan of analyses. The scheme is `sum`, hidden or open."""
 
     settings = StatisticsSettings
+    SETTING_GROUPS = GROUPS
     FOLDER = FOLDER
 
     def read(self, file: FounderFile) -> Chosen:

@@ -6,8 +6,8 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.membership.founder_file import FAMILY, Chosen, Founder, FounderFile, Lines
-from ledgerfed.membership.modality_tables import resolved_places, spelled
+from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
+from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import FORECAST, RISK
@@ -21,7 +21,8 @@ from ledgerfed.tasks.network.vector_task import decisions_of
 from ledgerfed.tasks.risk import lines as risk_lines
 from ledgerfed.tasks.risk.founding import outcomes_source
 from ledgerfed.tasks.risk.init import risk_founder
-from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
+from ledgerfed.tasks.risk.options import RiskPlan
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 _OF_LINEAR: Final = ("min_series", "magnitude", "min_events", "min_units", "ridge", "site_intercepts")
 
@@ -57,7 +58,7 @@ def file_lines(founder: Founder) -> Lines:
         of_series = forecast_lines.series_text(
             inputs, "no effect on a network: its rounds follow one another"
         )
-        return Lines(model=rounds + of_series, own=FAMILY.format(spelled(founder.family)) + own)
+        return Lines(model=rounds + of_series, own=forecast_lines.family_line(founder.family) + own)
     assert isinstance(inputs, RiskDecisions)
     return Lines(model=rounds + risk_lines.cases_text(inputs, founder.plan or RiskPlan()), own=own)
 
@@ -67,14 +68,14 @@ def transformer_founder(request: Request) -> tuple[Founder, tuple[Encoding, ...]
     encodings: tuple[Encoding, ...] = ()
     if request.options.get("inputs") == RISK:
         outcomes_source(request.source)
-        if not request.modalities or "family" in request.options:
+        if not request.modalities or request.options.keys() & {"family", "unit"}:
             raise ConfigurationError(
-                "a risk model needs a modality, such as --modality ecg=ecg.csv, and no --family"
+                "a risk model needs a modality, such as --modality ecg=ecg.csv, and no --family or --unit"
             )
         linear = risk_founder(request)
     else:
-        if request.options.keys() & {"horizon", "publish_units"}:
-            raise ConfigurationError("--horizon and --publish-units belong to --task risk; add it")
+        if "publish_units" in request.options:
+            raise ConfigurationError("--publish-units belongs to --task risk; add it")
         linear, _, encodings = surveyed(request)
     decisions = NetworkDecisions.beside(linear.decisions, request.options.get("plan", NetworkPlan()))
     return replace(linear, decisions=decisions, inputs=linear.decisions), encodings

@@ -45,7 +45,7 @@ from ledgerfed.tasks.network.task import NetworkTraining
 from ledgerfed.tasks.products import inputs_of, is_risk, product_of
 from ledgerfed.tasks.risk.founding import about_units
 from ledgerfed.tasks.risk.member import require_risk_node
-from ledgerfed.tasks.risk.settings import RiskPlan
+from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.task import refuse_family
 from ledgerfed.tasks.transformer import data_use
 from ledgerfed.tasks.transformer.forecast_member import TransformerForecastMember
@@ -59,7 +59,7 @@ NEEDS_TORCH: Final = "the built-in Transformer needs PyTorch; install ledgerfed 
 class TransformerTraining(NetworkTraining):
     """Members bring the files of forecasts or of risks, and train the built-in client on them."""
 
-    INIT_OPTIONS = ("plan", "inputs", "family", "horizon", "publish_units")
+    INIT_OPTIONS = ("plan", "inputs", "family", "horizon", "every", "unit", "publish_units")
 
     def read(self, file: FounderFile) -> Chosen:
         return read_file(file)

@@ -27,6 +27,7 @@ from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.round_config import MemberConfig, RoundNumber, with_keys
 from ledgerfed.neural.time_limit import Turns
 from ledgerfed.neural.vectors import read_model
+from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
 from ledgerfed.protocol.model import GlobalModel
@@ -43,6 +44,7 @@ from ledgerfed.simulation.verdicts import is_rejected, released_first, round_tab
 from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
+from ledgerfed.tasks.network.options import GROUPS
 from ledgerfed.tasks.network.simulation.apps import AppArguments, NodeConfigs, app_members
 from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.members import ROUNDS, SimulatedMembers
@@ -56,6 +58,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 
+@simulates(*GROUPS)
 def simulate_network(
     clients: Iterable[Client] | Mapping[Any, Client] | str | os.PathLike[str],
     rounds: int | None = None,
@@ -66,19 +69,6 @@ def simulate_network(
     node_config: NodeConfigs | None = None,
     options: Mapping[str, Any] | None = None,
     python: str | os.PathLike[str] | None = None,
-    rule: str | None = None,
-    top_k: float | None = None,
-    bits: int | None = None,
-    gossip_steps: int | None = None,
-    patience: int | None = None,
-    fraction: float | None = None,
-    optimizer: str | None = None,
-    server_learning_rate: float | None = None,
-    server_momentum: float | None = None,
-    beta_1: float | None = None,
-    beta_2: float | None = None,
-    tau: float | None = None,
-    proximal_mu: float | None = None,
     sizes: Mapping[Any, int] | str | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
@@ -89,6 +79,7 @@ def simulate_network(
     mlflow: str | None = None,
     on_round: Callable[[int, list[Array]], object] | None = None,
     on_progress: Callable[[str], None] | None = None,
+    **plan: Any,
 ) -> NetworkSimulation:
     """Train the members' clients together, with the gates, scores and rule that real nodes use.
 
@@ -101,14 +92,7 @@ def simulate_network(
         members: how many nodes run the app; each gets its `partition-id` and `num-partitions`.
         run_config, node_config: overrides of the app's run config; keys for all nodes, or a list with each's.
         options, python: the app's `loss_metric` and `evaluate_fn`; the interpreter that has its Flower.
-        rule: how admitted updates are combined; by default "centered-clipping".
-        top_k, bits: the share of its values that an update holds, by default all, in 8 or 16 bits.
-        gossip_steps: so many times a round, members first average with their neighbours in the `topology`.
-        patience: end early, once most members' losses have not fallen for so many certified rounds.
-        fraction: the share of the members that is drawn to train in a round; by default all train.
-        optimizer: "fedavgm", "fedadam", "fedyogi" or "fedadagrad" acts on the rule's step; by default none.
-        server_learning_rate, server_momentum, beta_1, beta_2, tau: its numbers, by default Flower's.
-        proximal_mu: the weight of FedProx's term, which `fit` finds in its `config`.
+        topology, degree: the neighbours with which members average in `gossip_steps`.
         sizes: the agreed numbers of examples by member, or "claimed" for what each one's first `fit` returns.
             Without one, a member's examples count up to twice the usual number.
         public: a data set, as a file or an array. Members then distil, and their architectures may differ.
@@ -119,6 +103,7 @@ def simulate_network(
         on_round: gets the number and the parameters of each certified round. If it returns True, no further
             round follows.
         on_progress: is told each round; by default a terminal shows them.
+        plan: the task's settings, such as `rule`, `top_k` and `optimizer` (docs/reference/settings.md).
 
     docs/how-to/networks.md has the details. A client that fails sits that round out, with a warning and a
     note.
@@ -126,24 +111,7 @@ def simulate_network(
         InvalidValueError: an argument cannot be used.
         FitError: the founder's client fails at the start, an app is refused, or no round is certified.
     """
-    chosen = RoundOptions.chosen(
-        rule=rule,
-        top_k=top_k,
-        bits=bits,
-        gossip_steps=gossip_steps,
-        patience=patience,
-        fraction=fraction,
-        optimizer=optimizer,
-        server_learning_rate=server_learning_rate,
-        server_momentum=server_momentum,
-        beta_1=beta_1,
-        beta_2=beta_2,
-        tau=tau,
-        proximal_mu=proximal_mu,
-        sizes=sizes,
-        topology=topology,
-        degree=degree,
-    )
+    chosen = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
     if rounds is not None and (type(rounds) is not int or rounds < 1):
         raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")
     if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):

@@ -18,9 +18,10 @@ from ledgerfed.measures.descent_progress import FitProgress, agreement_of
 from ledgerfed.measures.odds_ratios import normal_quantile
 from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.read import Data
+from ledgerfed.options import given_for, simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.released import keep_released
@@ -31,7 +32,7 @@ from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.follow_up import follow_up_notes
 from ledgerfed.risk.founding import as_pinned, basis_of, survey
-from ledgerfed.risk.one_table import Names, chosen_modality, joined, own_columns, roles_of, with_own_columns
+from ledgerfed.risk.one_table import chosen_modality, joined, own_columns, roles_of, with_own_columns
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.own_settings import OwnSettings
 from ledgerfed.risk.predict import doubts, traced
@@ -44,6 +45,7 @@ from ledgerfed.simulation.notes import warn
 from ledgerfed.simulation.verdicts import released_first, round_table, verdict_table
 from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.options import GROUPS, HiddenFit, Predictors, RiskPlan
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
@@ -61,6 +63,7 @@ SHOWN: Final = 8
 WITH_WHY: Final = 3
 
 
+@simulates(*GROUPS)
 @one_thread()
 def simulate_risk(
     outcomes: Data,
@@ -70,13 +73,6 @@ def simulate_risk(
     outcome: str = "y",
     id_col: str = "unique_id",
     time_col: str = "ds",
-    horizon: Any = "",
-    every: Any = "",
-    ridge: str | float = AUTO,
-    site_intercepts: bool = False,
-    nonlinear: bool = True,
-    min_events: int = 5,
-    min_units: int = 2,
     encoders: Mapping[str, Mapping[str, Any]] | None = None,
     units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
     byzantine: Mapping[Any, str | Attack] | None = None,
@@ -84,14 +80,9 @@ def simulate_risk(
     workspace: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
     privacy: str | None = None,
-    epsilon: float | None = None,
-    delta: float | None = None,
     publish_units: bool | None = None,
-    predictors: Names = None,
-    ignore: Names = None,
-    categories: Names = None,
     columns: Mapping[str, Any] | None = None,
-    batches: int | None = None,
+    **chosen: Any,
 ) -> RiskSimulation:
     """Train a risk model among the members that `member_col` names, with the rounds that real nodes run.
 
@@ -100,7 +91,6 @@ def simulate_risk(
             `horizon` it is an event log: `y` is 1 for an event at `ds`, 0 for the end of observation.
         modalities: tables by name; a member or a case may lack any of them. Without modalities, the other
             columns of `outcomes` are the predictors, and the table needs no ids.
-        predictors, ignore, categories: the columns of `outcomes` to use, not to use, and to take for codes.
         columns: column settings by table, such as {"labs": {"hgb": {"name": "hb"}}}; those under "members"
             and a member's name are for its rows alone (`risk.own_settings`).
         byzantine: members that attack, by name, and how: "label flip", or "flip", reverses their outcomes.
@@ -108,34 +98,27 @@ def simulate_risk(
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
         on_progress: is told each step; by default a terminal shows them.
         privacy: "open", the default, or "secure-sum": only the sum of the members' updates is opened.
-        batches: with secure sums, fit in one pass: each patient or machine enters one of so many sums. By
-            default the model is fitted by descent, which also tests each member's direction.
-        epsilon, delta: differential privacy for each patient or machine, on top of secure sums.
         publish_units: whether the founder publishes its means and spreads; by default only with open
             updates. Otherwise secure sums start from coarse ranges, and open updates need `units`.
+        chosen: the task's settings, such as `predictors` and `epsilon` (docs/reference/settings.md).
 
-    `risk.options.RiskOptions` explains the other arguments, docs/how-to/risk.md the method. The member with
-    the most cases is the founder, whose units are shared. Whatever is doubtful in the input is a warning and
-    a note.
+    `risk.options.RiskOptions` explains `encoders` and `units`, docs/how-to/risk.md the method. The member
+    with the most cases is the founder, whose units are shared. Whatever is doubtful in the input is a
+    warning and a note.
     Raises:
         InvalidValueError: the input cannot be used, or too few members have events enough.
     """
-    encoders = with_own_columns(encoders or {}, own_columns(modalities, predictors, ignore, categories))
+    plan, horizon = given_for(RiskPlan, chosen), chosen["horizon"] or ""
+    encoders = with_own_columns(encoders or {}, own_columns(modalities, **given_for(Predictors, chosen)))
     options = RiskOptions(
         outcome=outcome,
-        horizon=horizon or "",
-        every=every or "",
-        ridge=ridge,
-        site_intercepts=site_intercepts,
-        nonlinear=nonlinear,
-        min_events=min_events,
-        min_units=min_units,
+        **plan | {"horizon": horizon, "every": plan["every"] or ""},
         encoders=encoders,
         units=units or {},
     )
     home = workspace_of(workspace or None)
     shown = Progress(on_progress, cache)
-    hidden = Hidden.chosen(privacy, epsilon, delta, batches)
+    hidden = Hidden.chosen(privacy, **given_for(HiddenFit, chosen))
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
     data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)

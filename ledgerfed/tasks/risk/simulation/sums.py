@@ -23,6 +23,7 @@ from ledgerfed.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
+from ledgerfed.tasks.risk.options import ONE_PASS, require_fit
 from ledgerfed.tasks.risk.simulation.rounds import Given, RiskRounds, last_fit, uncertified
 from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
 from ledgerfed.training.sum_task import SumTask
@@ -41,7 +42,12 @@ class Hidden:
 
     @classmethod
     def chosen(
-        cls, privacy: str | None, epsilon: float | None, delta: float | None, batches: int | None = None
+        cls,
+        privacy: str | None,
+        epsilon: float | None,
+        delta: float | None,
+        batches: int | None = None,
+        fit: str | None = None,
     ) -> Hidden | None:
         """Return what a caller's arguments ask for, None for open updates; InvalidValueError: they clash."""
         mode = None if privacy is None else require_mode(privacy)
@@ -51,13 +57,15 @@ class Hidden:
             raise InvalidValueError(f"batches is {batches!r}, but epsilon sets the sums; leave one out")
         if batches is not None and mode != SECURE_SUM:
             raise InvalidValueError(f'batches needs privacy "{SECURE_SUM}"; give that, or leave batches out')
+        is_hidden = mode == SECURE_SUM or epsilon is not None
+        require_fit(fit, is_hidden=is_hidden, has_own_sums=(batches, epsilon) != (None, None))
         if epsilon is not None:
             return cls(noise_terms(epsilon, delta))
         if delta is not None:
             raise InvalidValueError(f"delta is {delta!r}, but there is no epsilon; give both or neither")
         if batches is not None:
             return cls(one_pass=True, batches=SecureSettings(batches=batches).batches)
-        return cls() if mode == SECURE_SUM else None
+        return cls(one_pass=fit == ONE_PASS) if mode == SECURE_SUM else None
 
     def configuration(self, basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> FederationConfig:
         """Return a founder's default configuration, with bounds that are made for the `usual_size`."""
