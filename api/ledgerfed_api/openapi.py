@@ -23,7 +23,7 @@ TAGS = [
     {"name": "forecasts", "description": "A member's own forecasts, with prediction intervals"},
     {"name": "risk", "description": "Risk federations: odds ratios, validation, and a member's own risks"},
     {"name": "networks", "description": "Federations that train a network: tensors, weights and metrics"},
-    {"name": "results", "description": "Federations that run a plan: Table 1, survival curves and fits"},
+    {"name": "results", "description": "Any task's tables and figures, such as Table 1 or odds ratios"},
     {
         "name": "sums",
         "description": "Secure aggregation: each sum's roster and faults, and the privacy budget",

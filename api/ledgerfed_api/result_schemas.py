@@ -1,9 +1,11 @@
-"""What the API says of a plan's results.
+"""What the API says of a federation's results.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
+
+from typing import Literal
 
 from pydantic import Field
 
@@ -20,18 +22,60 @@ class LogRank(Schema):
 
 
 class Pull(Schema):
-    """A member's proved bound on how far it pulls any coefficient, in a study under rules 7."""
+    """A bound on how far a member pulls any coefficient; under rules 7 it is proved."""
 
     member: str
     bound: int = Field(description="In standard errors; 1 is the least that a member declares")
 
 
+class Curve(Schema):
+    """Points, and the ends of an interval at each; these are empty if it has none."""
+
+    label: str
+    x: list[float]
+    y: list[float]
+    lower: list[float]
+    upper: list[float]
+
+
+class LineChart(Schema):
+    """A figure of curves."""
+
+    kind: Literal["lines"]
+    title: str
+    x_title: str
+    y_title: str
+    curves: list[Curve]
+    caption: str
+    of_shares: bool = Field(description="The values are from 0 to 1")
+
+
+class Estimate(Schema):
+    """A value with its interval; null is beyond all bounds."""
+
+    label: str
+    value: float | None
+    lower: float | None
+    upper: float | None
+
+
+class ForestPlot(Schema):
+    """A figure with a row for each estimate."""
+
+    kind: Literal["forest"]
+    title: str
+    x_title: str
+    estimates: list[Estimate]
+    caption: str
+    of_ratios: bool = Field(description="They belong on a logarithmic axis around 1")
+
+
 class Result(Schema):
-    """One analysis of the plan, or one sum of a plug-in. Names in it are users' text."""
+    """One table: an analysis of a plan, a plug-in's sum, or part of a model. Names in it are users' text."""
 
     id: str = Field(description="The name, made safe for paths and files")
     name: str
-    kind: str = Field(description="describe, kaplan_meier, glm, cox; totals for a plug-in")
+    kind: str = Field(description="describe, kaplan_meier, glm, cox; totals for a plug-in's sum; else table")
     title: str
     status: str = Field(
         description="running, done, rough (it stands, with a warning), withheld, or why it failed"
@@ -42,8 +86,11 @@ class Result(Schema):
     header: list[str]
     rows: list[list[str | int | float | None]] = Field(description="Null where there is no figure")
     logrank: LogRank | None = Field(description="Null unless curves are compared")
-    pulls: list[Pull] = Field(description="Empty unless it is an exact fit under rules 7")
+    pulls: list[Pull] = Field(
+        description="Of an exact fit: all under rules 7, else only the member's own, on its machine"
+    )
     notes: list[str] = Field(description="Rows left out, binning, redaction and rounding")
+    figures: list[LineChart | ForestPlot] = Field(description="What the dashboard draws, as data")
     released: bool = Field(description="False: the figures are exact, and not for publication")
 
 
@@ -57,7 +104,7 @@ class MemberSize(Schema):
 
 
 class ResultList(Page):
-    """How far the plan is, and its analyses in its order."""
+    """The tables, and how far a plan is. Without a plan, `state` is running, and `sums` is 0."""
 
     round: int = Field(description="The round that certified these tables; 0 before the first sum")
     model: Hash = Field(description="The certified model, which holds totals and tables")

@@ -1,4 +1,4 @@
-"""The results of a federation of the scheme `sum`, read from the index and its documents.
+"""A federation's results, and how far a plan of the scheme `sum` is, read from the index and its documents.
 
 Internal: it may change in any release.
 """
@@ -7,26 +7,55 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from fastapi import Request
+
+from ledgerfed.audit.scheme_results import model_results
 from ledgerfed.audit.study import Study
 from ledgerfed.errors import NotFoundError, StoreError
+from ledgerfed.measures.figures import ROUNDS
+from ledgerfed.measures.results import Results
 from ledgerfed.network.peers_note import read_note
 from ledgerfed.protocol.model import decode_model
+from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.replay.words import namer
 from ledgerfed.runtime.health.standing import STOPPED_SECONDS
+from ledgerfed.runtime.results import with_local_results
 from ledgerfed.store.records import RoundRecord
+from ledgerfed_api.access import is_at_home, key_scope, reads_released
+from ledgerfed_api.risk_figures import certified_rounds, figures_of, fitting_round
 from ledgerfed_api.view import View
+
+
+def results_of(view: View, request: Request) -> tuple[RoundRecord, Results, Study | None]:
+    """Return the newest certified round with its results, and the plan if there is one.
+
+    Only the member gets what its task adds: at its machine, and without a reader key.
+    Raises:
+        NotFoundError: it is a consortium, or that round's documents are not here yet.
+    """
+    config, home, name = view.newest_config(), view.store.directory, namer(view.names)
+    if config.task_name == CONSORTIUM:
+        raise NotFoundError("a consortium has no results of its own; /v1/studies links its studies'")
+    if config.plan is not None:
+        found, study = study_of(view, is_released=reads_released(request, home))
+        results = study.results(name)
+    else:
+        found, study = view.round("latest"), None
+        manifests = [*filter(None, map(view.decided, certified_rounds(view, None, ROUNDS)))][::-1]
+        risk = figures_of(view, fitting_round(view, found)) if view.risk and found.number else None
+        results = model_results(config, manifests, name, risk)
+    is_member = is_at_home(request) and key_scope(request, home) is None
+    return found, with_local_results(home, config, results) if is_member else results, study
 
 
 def study_of(view: View, *, is_released: bool) -> tuple[RoundRecord, Study]:
     """Return the newest certified round, or genesis, with the plan as far as it had come then.
 
     Raises:
-        NotFoundError: the federation runs no plan, or that round's model is not here yet.
+        NotFoundError: that round's model is not here yet.
     """
-    config = view.newest_config()
-    if config.plan is None:
-        raise NotFoundError("this federation runs no plan of analyses; see rounds/latest/model")
-    found = view.round("latest")
+    config, found = view.newest_config(), view.round("latest")
     if not found.number:
         return found, Study(config, config.genesis_model(), is_released)
     if found.model is None or not view.store.blobs.has(found.model):
@@ -41,9 +70,9 @@ def study_as_known(view: View) -> Study | None:
     return None
 
 
-def awaited(view: View, study: Study) -> list[int] | None:
+def awaited(view: View, study: Study | None) -> list[int] | None:
     """Return the members without whom the next sum cannot begin; None if no running node here can tell."""
-    if study.state in ("finished", "halted") or view.state.phase != Phase.OPEN:
+    if study is None or study.state in ("finished", "halted") or view.state.phase != Phase.OPEN:
         return []
     try:
         age, note = read_note(view.store.directory)

@@ -17,6 +17,7 @@ from ledgerfed.tasks.interface import (
     Quantity,
     SummingTask,
     SumSettings,
+    Table,
     setting,
     totals_of,
 )
@@ -86,3 +87,7 @@ class DefectRate(SummingTask):
         ([lots], [parts], [defects]), *later = super().open(home)
         spread = sqrt(later[0][0][0] / lots) if later else None
         return {"lots": lots, "parts": parts, "defects": defects, "rate": defects / parts, "spread": spread}
+
+    def local_results(self, home, certified):
+        table = Table.of_records([self.open(home)], name="rate", title="Defects per part, over all plants")
+        return certified.with_tables(table)

@@ -15,6 +15,7 @@ from ledgerfed.audit.charter import in_utc
 from ledgerfed.audit.claims import ranges
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.report import AuditReport
+from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.risk_sections import (
     network_sections,
     predicted,
@@ -23,7 +24,6 @@ from ledgerfed.audit.risk_sections import (
     sum_sections,
     templates,
 )
-from ledgerfed.audit.study_sections import study_sections
 from ledgerfed.audit.sums import reputation_words
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.measures.figures import NO_DEVICE
@@ -68,7 +68,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         no_device=NO_DEVICE,
         figures=report.risk and risk_sections(report.risk, name),
         sums=report.privacy and sum_sections(report.privacy, name),
-        study=report.study and study_sections(report.study.in_report, name),
+        study=report.study and result_sections(report.study.in_report.results(name)),
         trained=report.network and network_sections(report.network.design, report.network.traffic),
         lighter=lighter_updates(report.manifests, name, ON_NODES),
         stale=sorted(stale.items()),

@@ -355,7 +355,7 @@ class AuditReport:
         federation = self.federation
         task = None if self.config is None else self.config.task
         figures = {"task": task, "risk": self.risk, "privacy": self.privacy, "network": self.network}
-        study = {} if self.study is None else {"study": self.study.document(namer(()))}
+        study = {} if self.study is None else {"study": self.study.results(namer(())).document()}
         return {
             "passed": self.passed,
             "trusted": self.trusted,
@@ -410,7 +410,7 @@ class AuditReport:
         if self.network is not None:
             yield from self.network.lines()
         if self.study is not None:
-            yield from (*self.study.lines(namer(())), "")
+            yield from (*self.study.results(namer(())).lines(), "")
         if self.stamp is not None:
             yield f"time stamp: {self.stamp}"
         for index, rounds in self.false_scorers.items():

@@ -7,19 +7,19 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, replace
 from functools import lru_cache
 from itertools import zip_longest
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
-from ledgerfed.errors import NotFoundError
-from ledgerfed.measures.study import RUNNING, Shown, shown_tables
+from ledgerfed.measures.results import RUNNING, Results
+from ledgerfed.measures.study import Shown, shown_tables
 from ledgerfed.measures.study_csv import file_stems
 from ledgerfed.measures.study_release import released
-from ledgerfed.measures.study_text import summary_lines
+from ledgerfed.measures.study_tables import table_of
 from ledgerfed.measures.study_words import Row, release_in_words
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
@@ -51,13 +51,12 @@ class MemberSize:
 class Study:
     """A plan as far as the certified `model` has taken it; `config` is the newest one.
 
-    Its tables are exact, unless it `is_released`. `at_home` adds to them what only this member knows.
+    Its tables are exact, unless it `is_released`.
     """
 
     config: FederationConfig
     model: GlobalModel
     is_released: bool = False
-    at_home: Callable[[Sequence[Shown]], Sequence[Shown]] = tuple
 
     @property
     def in_report(self) -> Study:
@@ -132,35 +131,21 @@ class Study:
             found = tuple(self._totals(plan, number) for number in range(len(plan.sums)))
         else:
             exact = _analyses(self.config, self.model, tuple(map(name, range(len(self.config.roster)))))
-            found = tuple(map(released, exact) if self.is_released else self.at_home(exact))
+            found = tuple(map(released, exact) if self.is_released else exact)
         return dict(zip(file_stems([shown.name for shown in found]), found, strict=True))
 
-    def table(self, wanted: str, name: Names) -> tuple[str, Shown]:
-        """Return the analysis of that name or stem, behind its stem; NotFoundError: the plan has none."""
-        tables = self.tables(name)
-        for stem, shown in tables.items():
-            if wanted in (stem, shown.name):
-                return stem, shown
-        known = ", ".join(repr(shown.name) for shown in tables.values())
-        raise NotFoundError(f"the plan has no analysis {wanted!r:.80}; choose one of {known}")
-
-    def document(self, name: Names) -> dict[str, Any]:
-        """Return all of it as one JSON object."""
-        return {
-            "state": self.state,
-            "sums": len(self.progress.sums),
-            "model": f"0x{self.model.hash().hex()}",
-            "members": [*map(asdict, self.members(name))],
-            "notes": [self.state_in_words(name), self.disclosure],
-            "results": [shown.document() | {"id": stem} for stem, shown in self.tables(name).items()],
-        }
-
-    def lines(self, name: Names) -> Iterator[str]:
-        """Yield all of it as text."""
-        yield from (self.state_in_words(name), self.disclosure)
-        yield "Sizes (at most so many rows): " + ", ".join(f"{m.name} {m.size}" for m in self.members(name))
-        for shown in self.tables(name).values():
-            yield from ("", *summary_lines(shown))
+    def results(self, name: Names) -> Results:
+        """Return the tables as they are rendered, with how far the plan is."""
+        return Results(
+            tables=tuple(map(table_of, self.tables(name).values())),
+            notes=(self.state_in_words(name), self.disclosure),
+            details={
+                "state": self.state,
+                "sums": len(self.progress.sums),
+                "model": f"0x{self.model.hash().hex()}",
+                "members": [*map(asdict, self.members(name))],
+            },
+        )
 
     def _totals(self, plan: FixedPlan, number: int) -> Shown:
         is_in = number < len(self.progress.sums)

@@ -15,7 +15,7 @@ from ledgerfed.cli.demo_text import SECURE_AGGREGATION, proof, readers
 from ledgerfed.cli.demo_workspace import COX, discard
 from ledgerfed.cli.output import say
 from ledgerfed.evaluation.statistics_demo import CLINICS, fit_cox
-from ledgerfed.measures.study_text import summary_lines
+from ledgerfed.measures.results import Results
 from ledgerfed.runtime.storage.audit_export import read_directory
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.storage.showcase import SHOWCASE, Showcase, write_showcase
@@ -33,8 +33,8 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
         _play(directory, seed)
     file = require_founded(workspace)
     report = verify_bundle(bundle, TrustInputs(file.genesis_transcript))
-    name, study = file.names.__getitem__, report.study
-    results = [] if study is None else study.document(name)["results"]
+    found = Results() if report.study is None else report.study.results(file.names.__getitem__)
+    results = found.document()["results"]
     for result in results:  # a new bundle has no pulls, but the demonstration has every clinic's rows
         result["pulls"] = result["pulls"] or [
             {"member": member, "bound": int(bound)} for member, bound in fit_cox(seed, None).pulls.items()
@@ -46,13 +46,12 @@ def statistics_part(directory: Path, seed: int, *, details: bool) -> tuple[dict[
         "bundle": str(bundle),
         "verified": report.passed,
     }
-    tables = () if study is None else study.tables(name).values()
     lines = [
         *(("", *report.lines()) if details or not report.passed else ()),
         "",
         f"== Statistics under secure aggregation: {TITLE} ==",
         ABOUT,
-        *(line for table in tables for line in summary_lines(table)),
+        *(line for table in found.tables for line in table.lines()),
         "",
         *readers("patients", SECURE_AGGREGATION),
         proof(report, bundle),

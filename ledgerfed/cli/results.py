@@ -1,4 +1,4 @@
-"""`ledgerfed results`: the certified tables of a plan, from a node's directory or from an audit bundle.
+"""`ledgerfed results`: the tables of any task, from a node's directory or from an audit bundle.
 
 Internal: it may change in any release.
 """
@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -17,18 +16,17 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.protocol.task import CONSORTIUM
 
 if TYPE_CHECKING:
-    from ledgerfed.audit.report import AuditReport
-    from ledgerfed.audit.study import Study
-    from ledgerfed.measures.study import Shown
+    from ledgerfed.measures.results import Results, Table
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.protocol.model import GlobalModel
 
 
 def results(
-    name: Annotated[str | None, typer.Argument(help="One analysis of the plan; default: all.")] = None,
+    name: Annotated[
+        str | None, typer.Argument(help="One table, or one analysis of a plan; default: all.")
+    ] = None,
     directory: Annotated[
         Path | None,
         typer.Option(
@@ -55,14 +53,16 @@ def results(
     ] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show a statistics study: Table 1, survival curves, fits.
+    """Show the results of any task: tables and notes.
 
-    The figures are exact, and not for publication; --release gives those for others.
+    Statistics have Table 1, survival curves and fits; their figures are exact, and not for publication.
+    --release gives those for others. An analysis that failed has its reason and remedy.
 
-    An analysis that failed has its reason and remedy. A plug-in's totals are shown as plain numbers.
+    A risk model has its odds ratios, forecasts the newest stored ones, and a network its metrics. A bundle
+    has only what is certified: rounds, odds ratios, and a plug-in's totals as plain numbers.
 
-    Other tasks have their own commands: `ledgerfed model` and `ledgerfed predict` for risks, `ledgerfed
-    forecast` for forecasts, and `ledgerfed models` for networks.
+    For more, use `ledgerfed model` and `ledgerfed predict` for risks, `ledgerfed forecast` for forecasts,
+    and `ledgerfed models` for networks.
 
     Example: ledgerfed results --dir ledgerfed-node --csv tables  # All analyses, each also as a CSV file
 
@@ -70,41 +70,27 @@ def results(
 
     Example: ledgerfed results --bundle bundle.zip  # The results in an audit bundle, without a node
     """
-    from ledgerfed.measures.study_text import summary_lines
-    from ledgerfed.replay.words import namer
     from ledgerfed.runtime.storage.inputs import node_inputs
-    from ledgerfed.store.names import read_names
 
+    home, verdict = directory or options.DEFAULT_NODE, None
     if bundle is None:
         _require_unset({"--genesis": genesis, "--names": names}, "is for a bundle; add --bundle FILE")
-        home = directory or options.DEFAULT_NODE
-        study, member, report = _of_directory(home), namer(read_names(home)), None
+        found = _of_directory(home, release=release)
     else:
         _require_unset({"--dir": directory}, f"and --bundle {bundle} are two sources; give one of them")
-        study, report = _of_bundle(bundle, genesis)
-        member = namer([one.strip() for one in (names or "").split(",") if one.strip()])
-    if release:
-        study = _released(study)
-    document, lines, tables = study.document(member), [*study.lines(member)], study.tables(member)
+        found, verdict = _of_bundle(bundle, genesis, names, release=release)
+    document, lines, tables = found.document(), [*found.lines()], found.by_stem()
     if name is not None:
-        stem, shown = study.table(name, member)
+        stem, table = found.named(name)
         document["results"] = [one for one in document["results"] if one["id"] == stem]
-        lines, tables = summary_lines(shown), {stem: shown}
-    if report is not None:
-        document["verdict"] = report.verdict
-        lines = [report.verdict, *lines]
+        lines, tables = table.lines(), {stem: table}
+    if verdict is not None:
+        document["verdict"] = verdict
+        lines = [verdict, *lines]
     if folder is not None:
         document["files"], said = _written(tables, folder, [bundle] if bundle else node_inputs(home))
         lines += ["", *said]
     emit(document, as_json=as_json, lines=lines)
-
-
-def _released(study: Study) -> Study:
-    if study.config.task_name != STATISTICS:
-        raise InvalidValueError(
-            f"the plug-in {study.config.task_name!r} has no rule for a release; check its totals yourself"
-        )
-    return replace(study, is_released=True)
 
 
 def _require_unset(given: Mapping[str, Any], why: str) -> None:
@@ -113,75 +99,60 @@ def _require_unset(given: Mapping[str, Any], why: str) -> None:
             raise InvalidValueError(f"{option} {value} {why}")
 
 
-def _require_plan(config: FederationConfig | None, source: Path) -> None:
-    if config is not None and config.plan is None:
-        raise NotFoundError(
-            f"the federation of {source} runs the task {config.task_name!r}, which has no plan of analyses; "
-            "`ledgerfed audit report` describes its models"
+def _require_results(config: FederationConfig, source: Path, *, release: bool) -> None:
+    from ledgerfed.protocol.analysis_plan import AnalysisPlan
+
+    if config.task_name == CONSORTIUM:
+        raise NotFoundError(f"{source} has a consortium, and only its studies have results")
+    if release and not isinstance(config.plan, AnalysisPlan):
+        raise InvalidValueError(
+            f"the task {config.task_name!r} has no rule for a release; leave --release out, and check its "
+            "figures yourself"
         )
 
 
-def _of_directory(home: Path) -> Study:
-    from ledgerfed.audit.study import Study
+def _of_directory(home: Path, *, release: bool) -> Results:
+    from ledgerfed.replay.words import namer
+    from ledgerfed.runtime.results import results_in, study_in
     from ledgerfed.runtime.storage.directory import require_founded
+    from ledgerfed.store.names import read_names
 
     config = require_founded(home).config
-    _require_plan(config, home)
-    study = Study(config, _newest_model(home, config))
-    if config.task_name != STATISTICS:
-        return study
-    from ledgerfed.tasks.statistics.pulls import with_own_pulls
-
-    return replace(study, at_home=partial(with_own_pulls, home=home))
+    _require_results(config, home, release=release)
+    if not release:
+        return results_in(home)
+    return replace(study_in(home, config), is_released=True).results(namer(read_names(home)))
 
 
-def _newest_model(home: Path, config: FederationConfig) -> GlobalModel:
-    """Return the model that a node has kept, which needs no chain; of a simulation, that on its chain."""
-    from ledgerfed.membership.task import task_of_federation
-    from ledgerfed.protocol.model import decode_model
-    from ledgerfed.replay.events import Certified
-    from ledgerfed.runtime.storage.audit_export import read_directory
-    from ledgerfed.runtime.storage.directory import KEY
-    from ledgerfed.runtime.summing import SummingTask
-    from ledgerfed.store.study_folders import consortium_home
-
-    is_kept = (consortium_home(home) / KEY).exists()
-    task = task_of_federation(config) if is_kept else None
-    if isinstance(task, SummingTask):
-        try:
-            return task.kept_model(home)
-        except NotFoundError:
-            return config.genesis_model()
-    history = read_directory(home, None)
-    hashes = [event.model for event in history.events if isinstance(event, Certified)]
-    return decode_model(history.blobs[hashes[-1]]) if hashes else config.genesis_model()
-
-
-def _of_bundle(bundle: Path, genesis: str | None) -> tuple[Study, AuditReport]:
-    """Return the results that a verification has computed again; VerificationError: a step failed."""
+def _of_bundle(bundle: Path, genesis: str | None, names: str | None, *, release: bool) -> tuple[Results, str]:
+    """Return the results that a verification gives, and its verdict; VerificationError: a step failed."""
+    from ledgerfed.audit.scheme_results import audited_results
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
     from ledgerfed.protocol.hashing import from_hex
+    from ledgerfed.replay.words import namer
 
     report = verify_bundle(bundle, TrustInputs(None if genesis is None else from_hex("--genesis", genesis)))
     report.require_passed()
-    _require_plan(report.config, bundle)
-    assert report.study is not None
-    return report.study, report
+    assert report.config is not None
+    _require_results(report.config, bundle, release=release)
+    member = namer([one.strip() for one in (names or "").split(",") if one.strip()])
+    if release and report.study is not None:
+        return replace(report.study, is_released=True).results(member), report.verdict
+    return audited_results(report, member), report.verdict
 
 
 def _written(
-    tables: Mapping[str, Shown], folder: Path, spared: Sequence[Path]
+    tables: Mapping[str, Table], folder: Path, spared: Sequence[Path]
 ) -> tuple[list[str], list[str]]:
-    """Write each table that has rows; return the files, and a line for every analysis."""
+    """Write each table that has rows; return the files, and a line for every table."""
     from ledgerfed.measures.study_csv import csv_of
-    from ledgerfed.measures.study_text import marking_of, without_rows
 
     files = {folder / f"{stem}.csv": shown for stem, shown in tables.items() if shown.rows}
     require_spared(spared, files, "choose another folder for --csv")
     for path, shown in files.items():
         folder.mkdir(parents=True, exist_ok=True)
         write_whole(path, csv_of(shown).encode())
-    skipped = (without_rows(shown) for shown in tables.values() if not shown.rows)
-    markings = {*map(marking_of, files.values())}
+    skipped = (shown.why_empty for shown in tables.values() if not shown.rows)
+    markings = {table.marking for table in files.values()}
     return [*map(str, files)], [*(f"wrote {path}" for path in files), *skipped, *filter(None, markings)]

@@ -146,11 +146,9 @@ def sum_lines(privacy: SecureSum | None) -> Iterator[str]:
 
 def comparison_heading(privacy: SecureSum | None) -> str:
     """Return on which cases a member's local model is compared with the federated one."""
-    if privacy is None:
-        return "on your own held-out patients or machines:"
-    if privacy.noise is None:
-        return "on your own held-out patients or machines; their part in the sums is taken out approximately:"
-    return "on your own patients or machines; the federated model has seen them, which flatters it:"
+    from ledgerfed.tasks.risk.results import compared_on
+
+    return f"{compared_on(privacy)}:"
 
 
 def written_risks(risks: pd.DataFrame, output: Path) -> str:

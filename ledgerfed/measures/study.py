@@ -12,10 +12,11 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from ledgerfed.measures import study_curves, study_describe, study_fits
+from ledgerfed.measures.results import RUNNING
 from ledgerfed.measures.study_curves import LogRank
 from ledgerfed.measures.study_words import Row, problem_of
 from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, read_plan
@@ -23,7 +24,6 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import progress_of
 
-RUNNING: Final = "running"
 NEAR: Final = 7
 """Two analyses whose rows differ by 1 to so many get a note."""
 
@@ -68,24 +68,6 @@ class Shown:
     def records(self) -> list[dict[str, Any]]:
         """Return each row by the names of the header."""
         return [dict(zip(self.header, row, strict=True)) for row in self.rows]
-
-    def document(self) -> dict[str, Any]:
-        """Return the JSON object."""
-        return {
-            "name": self.name,
-            "kind": self.kind,
-            "title": self.title,
-            "status": self.status,
-            "problem": self.problem,
-            "rows_used": self.rows_used,
-            "left_out": self.left_out,
-            "header": [*self.header],
-            "rows": [*map(list, self.rows)],
-            "logrank": None if self.logrank is None else asdict(self.logrank),
-            "pulls": [{"member": member, "bound": bound} for member, bound in self.pulls.items()],
-            "notes": [*self.notes],
-            "released": self.is_released,
-        }
 
 
 def shown_tables(config: FederationConfig, model: GlobalModel, names: Mapping[int, str]) -> tuple[Shown, ...]:

@@ -1,4 +1,4 @@
-"""A study's tables as CSV, in which users' text stays text (`display.text`).
+"""Tables of results as CSV, in which users' text stays text (`display.text`).
 
 Internal: it may change in any release.
 """
@@ -10,10 +10,13 @@ import io
 import re
 from collections.abc import Sequence
 from itertools import count
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.display.text import in_cell
-from ledgerfed.measures.study import Shown
+
+if TYPE_CHECKING:
+    from ledgerfed.measures.results import Table
+    from ledgerfed.measures.study import Shown
 
 _LONGEST: Final = 60
 """Letters of a file's name; at four bytes each, every file system takes them."""
@@ -21,7 +24,7 @@ _DEVICES: Final = {"con", "prn", "aux", "nul", *(f"{port}{k}" for port in ("com"
 """Names that Windows keeps for devices, whatever ending follows."""
 
 
-def csv_of(shown: Shown) -> str:
+def csv_of(shown: Table | Shown) -> str:
     """Return header and rows as RFC 4180 has them, with all digits; a cell without a figure is empty."""
     text = io.StringIO(newline="")
     csv.writer(text).writerows(
@@ -32,9 +35,9 @@ def csv_of(shown: Shown) -> str:
 
 
 def file_stems(names: Sequence[str]) -> list[str]:
-    """Return for each analysis a name that is safe as a file, in a URL's path and as an anchor.
+    """Return for each table a name that is safe as a file, in a URL's path and as an anchor.
 
-    A plain name stays. The stems differ in more than case, and none is the name of another analysis.
+    A plain name stays. The stems differ in more than case, and none is the name of another table.
     """
     stems: list[str] = []
     for name in names:

@@ -16,7 +16,8 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.measures import study_describe, study_fits
-from ledgerfed.measures.study import RUNNING, Shown, on_neighbours
+from ledgerfed.measures.results import RUNNING
+from ledgerfed.measures.study import Shown, on_neighbours
 from ledgerfed.measures.study_release_counts import Rule, released_curves, released_table_one
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
 

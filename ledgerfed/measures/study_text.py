@@ -6,50 +6,21 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from itertools import groupby
 from typing import Any, Final
 
 from ledgerfed.display.numbers import readable
-from ledgerfed.display.text import in_columns, visible
-from ledgerfed.measures.study import RUNNING, Shown
+from ledgerfed.measures.results import NO_FIGURE, Grid
+from ledgerfed.measures.study import Shown
 from ledgerfed.measures.study_fits import RATIOS
 from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
 
-NO_FIGURE: Final = "–"
-NOT_FINISHED: Final = "No result yet: its sums are not all in."
 NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
 RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
 _TIMES: Final = 5
 """Into how many parts the times of the numbers at risk divide a curve."""
 
 Record = Mapping[str, Any]
-
-
-@dataclass(frozen=True, slots=True)
-class Grid:
-    """Texts under a header; the first column names the rows."""
-
-    header: tuple[str, ...]
-    rows: tuple[tuple[str, ...], ...]
-
-    def lines(self) -> list[str]:
-        """Return it as aligned lines, which steer no terminal."""
-        return [line.rstrip() for line in in_columns(zip(self.header, *self.rows, strict=True))]
-
-
-def summary_lines(shown: Shown) -> list[str]:
-    """Return an analysis for a terminal: its title, and its table with notes, or why it has none."""
-    lines = [f"{shown.name}: {shown.title}"]
-    if shown.status == RUNNING:
-        lines.append(NOT_FINISHED)
-    elif shown.problem is not None:
-        lines.append(f"No result: {shown.problem}")
-    else:
-        lines += grid_of(shown).lines() if shown.rows else []
-        lines += [*filter(None, [basis_of(shown)]), *(f"note: {note}" for note in shown.notes)]
-        lines += filter(None, [marking_of(shown)])
-    return [*map(visible, lines)]
 
 
 def marking_of(shown: Shown) -> str:
@@ -60,12 +31,6 @@ def marking_of(shown: Shown) -> str:
 def count_text(count: int | None) -> str:
     """Return a count, or the mark of a redacted one."""
     return _number(count, ",")
-
-
-def without_rows(shown: Shown) -> str:
-    """Return why an analysis has no table to export."""
-    why = "its sums are not all in; try again later" if shown.status == RUNNING else shown.problem
-    return f"{shown.name!r} has no table: {why or '; '.join(shown.notes)}"
 
 
 def grid_of(shown: Shown) -> Grid:
@@ -109,7 +74,7 @@ def numbers_at_risk(shown: Shown) -> Grid:
         counts = (*shown.table["at_risk"][place], shown.table["beyond"][place])
         at_risk = dict(zip(map(float, shown.table["edges"][place]), counts, strict=True))
         lines.append((group, *(count_text(at_risk.get(time)) for time in times)))
-    return Grid(("at risk after", *map(readable, times)), tuple(lines))
+    return Grid(("at risk after", *map(readable, times)), tuple(lines), "Numbers at risk")
 
 
 def by_group(shown: Shown) -> dict[str, list[dict[str, Any]]]:
@@ -163,7 +128,7 @@ def _life_table(shown: Shown, curves: Curves) -> Grid:
         )
         for row in shown.records()
     )
-    return Grid(header, tuple(rows))
+    return Grid(header, tuple(rows), "Life table")
 
 
 def _coefficients(shown: Shown, fit: Regression) -> Grid:

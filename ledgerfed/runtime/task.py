@@ -26,6 +26,7 @@ from ledgerfed.membership.task import TaskSettings, load_task, task_of_federatio
 from ledgerfed.protocol.privacy import SECURE_SUM
 
 if TYPE_CHECKING:
+    from ledgerfed.measures.results import Results
     from ledgerfed.membership.founder_file import Founder
     from ledgerfed.membership.settings import Settings
     from ledgerfed.node.agent import NodeAgent
@@ -198,6 +199,16 @@ class Task(TaskSettings):
 
     def set_aside(self, home: Path, label: str) -> None:
         """Rename the results that are stored by round: on a new contract, rounds count from 1 again."""
+
+    def kept_manifests(self, home: Path) -> Sequence[Manifest]:
+        """Return the manifests of the certified rounds that a node has kept, oldest first."""
+        del home
+        return ()
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        """Return the `certified` results with what only the member knows; no audit or report has that."""
+        del home
+        return certified
 
     def open(self, home: Path) -> object:
         """Return what `ledgerfed.open` gives the member."""

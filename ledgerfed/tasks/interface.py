@@ -1,5 +1,6 @@
 """The public names that a task in another package is written against (docs/architecture.md)."""
 
+from ledgerfed.measures.results import Curve, Estimate, ForestPlot, LineChart, Results, Table
 from ledgerfed.membership.data_use import DataUse, Patients, Read
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import Settings
@@ -21,13 +22,17 @@ from ledgerfed.training.answers import Answers
 __all__ = [
     "Answers",
     "Ask",
+    "Curve",
     "DataUse",
+    "Estimate",
     "Evaluated",
     "FixedPlan",
+    "ForestPlot",
     "Founder",
     "Genesis",
     "Learner",
     "Learners",
+    "LineChart",
     "Patients",
     "Progress",
     "Proposal",
@@ -35,11 +40,13 @@ __all__ = [
     "Read",
     "Recorder",
     "Request",
+    "Results",
     "Seat",
     "Settings",
     "Site",
     "SumSettings",
     "SummingTask",
+    "Table",
     "Task",
     "Trained",
     "VectorSettings",

@@ -68,7 +68,7 @@ def words(page):
 def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
     study = study_of(finished_walk())
     client, path = serve(finished_walk())
-    answer, wanted = client.get(f"{path}/results").json(), study.document(namer(NAMES))
+    answer, wanted = client.get(f"{path}/results").json(), study.results(namer(NAMES)).document()
     tables = wanted.pop("results")
     assert ({key: answer[key] for key in wanted}, answer["items"]) == (wanted, tables)
     assert pages(client, f"{path}/results?limit=4") == [tables[:4], tables[4:]]
@@ -153,10 +153,14 @@ def test_a_plug_ins_totals_are_plain_numbers_and_it_is_not_loaded(serve, monkeyp
     assert loaded == []
 
 
-def test_another_scheme_has_no_results(served):
-    path = served.client.get("/v1/federations").json()["items"][0]["id"]
-    for answer in map(served.client.get, ("/results", f"/v1/federations/{path}/results")):
-        assert (answer.status_code, "runs no plan of analyses" in answer.json()["detail"]) == (404, True)
+def test_forecasts_have_their_certified_rounds_as_results(served):
+    path = "/v1/federations/" + served.client.get("/v1/federations").json()["items"][0]["id"]
+    answer, latest = (served.client.get(f"{path}/{tail}").json() for tail in ("results", "rounds/latest"))
+    (table,) = answer["items"]
+    assert (table["name"], table["rows"][-1][0]) == ("rounds", latest["round"]["number"])
+    assert table["rows"][-1][-1] == answer["model"]
+    assert answer["model"] in served.client.get(f"{path}/results/rounds.csv").text
+    assert answer["model"][:10] in words(served.client.get("/results"))
 
 
 @pytest.mark.slow

@@ -18,12 +18,13 @@ from support.shown_studies import (
 )
 
 from ledgerfed.audit.claims import Standing
+from ledgerfed.audit.figures import svg_of
 from ledgerfed.audit.page import report_page
 from ledgerfed.audit.pdf import column_widths, pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance
-from ledgerfed.audit.study_plots import forest_plot, survival_plot
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.measures.study import shown_table
+from ledgerfed.measures.study_tables import table_of
 from ledgerfed.replay.words import namer
 
 
@@ -31,8 +32,12 @@ def text_of(page):
     return " ".join("".join(ElementTree.fromstring(page).itertext()).split())
 
 
+def drawn(shown):
+    return svg_of(*table_of(shown).figures)
+
+
 def changed(name, **changes):
-    found = study_of(finished_walk()).table(name, str)[1]
+    found = study_of(finished_walk()).tables(str)[name]
     return shown_table(found.analysis, {**found.table, **changes}, finished_walk().config.plan, {})
 
 
@@ -40,8 +45,11 @@ def changed(name, **changes):
 def test_text_json_page_and_pdf_have_the_tables_that_were_certified(verify):
     walk = finished_walk()
     report, study = verify(walk.history()), study_of(walk)
-    assert json.loads(json.dumps(report.document(), allow_nan=False))["study"] == study.document(namer(()))
-    assert "\n".join(study.lines(namer(()))) in "\n".join(report.lines())
+    assert (
+        json.loads(json.dumps(report.document(), allow_nan=False))["study"]
+        == study.results(namer(())).document()
+    )
+    assert "\n".join(study.results(namer(())).lines()) in "\n".join(report.lines())
     assert "scores" not in report.verdict
     standing = {claim.about: claim.standing for claim in report.claims}
     assert (standing["steering"], "pulls" in standing) == (Standing.UNCHECKABLE, False)
@@ -106,7 +114,7 @@ def test_a_plan_before_its_first_sum_and_a_plug_in_in_the_middle_have_reports(ve
 
 
 def test_a_forest_plot_puts_each_ratio_on_its_side_of_one():
-    plot = ElementTree.fromstring(forest_plot(changed("hazard")))
+    plot = ElementTree.fromstring(drawn(changed("hazard")))
     one = next(float(label.get("x")) for label in plot.iter("text") if label.text == "1")
     assert [float(dot.get("cx")) > one for dot in plot.iter("circle")] == [False, True]  # treated, and age
 
@@ -115,12 +123,12 @@ def test_a_forest_plot_puts_each_ratio_on_its_side_of_one():
 @pytest.mark.parametrize("size", ["0e0", "1e-12", "3e0", "-4e1", "9e5"])
 def test_a_forest_plot_has_few_different_ticks_for_coefficients_of_any_size(name, size):
     found = changed(name)
-    plot = ElementTree.fromstring(forest_plot(changed(name, params=[size] * len(found.rows))))
+    plot = ElementTree.fromstring(drawn(changed(name, params=[size] * len(found.rows))))
     ticks = [label.text for label in plot.iter("text") if label.get("text-anchor") == "middle"][:-1]
     assert 2 <= len({*ticks}) == len(ticks) <= 7
 
 
 def test_curves_that_end_at_once_or_fall_to_zero_are_drawn():
     found = changed("survival", survival=[[], ["1e0", "0e0"]], greenwood=[[], ["0e0", None]])
-    assert len([*ElementTree.fromstring(survival_plot(found)).iter("polygon")]) == 2
-    assert "nan" not in survival_plot(found)
+    assert len([*ElementTree.fromstring(drawn(found)).iter("polygon")]) == 2
+    assert "nan" not in drawn(found)

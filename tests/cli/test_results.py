@@ -52,7 +52,7 @@ def test_node_and_bundle_give_the_same_json_and_files(results, node, tmp_path):
     walk = finished_walk()
     write_bundle(walk.history(), bundle := tmp_path / "bundle.zip")
     sources = ("--dir", node(walk)), ("--bundle", bundle, "--names", ",".join(NAMES))
-    wanted = study_of(walk).document(namer(NAMES))
+    wanted = study_of(walk).results(namer(NAMES)).document()
     tables = {f"{stem}.csv": csv_of(one) for stem, one in study_of(walk).tables(str).items() if one.rows}
     for source in sources:
         code, out, _ = results(*source, "--json", "--csv", folder := tmp_path / source[0][2:] / "tables")
@@ -104,7 +104,7 @@ def test_one_analysis_is_shown_alone_and_an_unknown_one_lists_the_others(results
         "'twice' has no table: the term 'twin'" in results("twice", "--dir", home, "--csv", tmp_path / "t")[1]
     )
     code, _, error = results("tabel1", "--dir", home)
-    assert (code, "no analysis 'tabel1'; choose one of 'table1'" in error) == (4, True)
+    assert (code, "no table 'tabel1'; choose one of 'table1'" in error) == (4, True)
     code, _, error = results("--dir", home, "--csv", home / STATISTICS)
     assert (code, "never written over; choose another folder" in error) == (2, True)
 
@@ -124,13 +124,14 @@ def test_hostile_names_steer_no_terminal_and_stay_in_the_folder(results, node, t
 
 
 @pytest.mark.slow
-def test_a_bundle_of_another_federation_or_task_gives_no_tables(results, tmp_path):
+def test_a_bundle_of_another_federation_gives_no_tables_and_one_without_rounds_says_so(results, tmp_path):
     write_bundle(walk_of().history(), bundle := tmp_path / "bundle.zip")
     code, out, error = results("--bundle", bundle, "--genesis", "0x" + "11" * 32, "--csv", tmp_path / "t")
     assert (code, out, "REJECTED at step 5" in error, (tmp_path / "t").exists()) == (3, "", True, False)
     write_bundle(Walk(make_config()).history(), bundle)
-    code, _, error = results("--bundle", bundle)
-    assert (code, "runs the task 'forecast', which has no plan" in error) == (4, True)
+    assert results("--bundle", bundle)[1].splitlines()[1:] == ["No round is certified yet."]
+    code, _, error = results("--bundle", bundle, "--release")
+    assert (code, "the task 'forecast' has no rule for a release" in error) == (2, True)
 
 
 @pytest.mark.parametrize(

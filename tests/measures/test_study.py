@@ -28,7 +28,8 @@ from ledgerfed.display.text import is_formula, visible
 from ledgerfed.measures.study import shown_table, shown_tables
 from ledgerfed.measures.study_csv import csv_of, file_stems
 from ledgerfed.measures.study_curves import chi_square_tail
-from ledgerfed.measures.study_text import basis_of, grid_of, numbers_at_risk, summary_lines
+from ledgerfed.measures.study_tables import table_of
+from ledgerfed.measures.study_text import basis_of, grid_of, numbers_at_risk
 
 FLAGS = {"round_to": None}
 """A plan of rules 7 has all that one without flags shows, and merged cells and public pulls besides."""
@@ -74,7 +75,7 @@ def test_a_withheld_column_and_rows_without_a_group_are_noted():
     found = tables_of(walk_of([TABLE_ONE | {"columns": ["stay"]}], rows=rows, **FLAGS).finish())["table1"]
     assert (found.rows, found.problem) == ((), None)
     assert found.notes[0] == "3 of 680 rows were left out, because they lack arm"
-    assert summary_lines(found)[-2].startswith("note: stay is withheld: no two parts of its range")
+    assert table_of(found).lines()[-2].startswith("note: stay is withheld: no two parts of its range")
 
 
 def test_a_level_that_is_called_all_stays_apart_from_all_rows():
@@ -179,7 +180,7 @@ def test_members_of_one_name_keep_their_own_pulls():
 def test_a_ratio_beyond_all_floats_is_left_empty():
     found = shown("hazard", params=["9e3", "-9e3"])
     assert [row[-3:] for row in found.rows] == [(None, None, None), (0.0, 0.0, 0.0)]
-    assert summary_lines(found)
+    assert table_of(found).lines()
 
 
 @pytest.mark.parametrize(
@@ -201,7 +202,7 @@ def test_each_failure_has_one_line_with_value_and_remedy_and_no_rows(name, statu
     found = shown(name, status=status, about=about)
     happened, _, advice = found.problem.partition("; ")
     assert (value in happened, remedy in advice, found.rows) == (True, True, ())
-    assert summary_lines(found)[1:] == [f"No result: {found.problem}"]
+    assert table_of(found).lines()[1:] == [f"No result: {found.problem}"]
 
 
 def test_before_the_first_sum_every_analysis_is_running():
@@ -225,7 +226,7 @@ def test_hostile_names_start_no_formula_and_steer_no_terminal():
     cells = [cell for one in tables for row in csv.reader(io.StringIO(csv_of(one))) for cell in row]
     assert {f"'{FORMULA}", "'@SUM(A1)<b>", "'-1+1"} <= {*cells}
     assert [cell for cell in cells if is_formula(cell) and "e-" not in cell] == []
-    lines = [line for one in tables for line in summary_lines(one)]
+    lines = [line for one in tables for line in table_of(one).lines()]
     assert any("\\x1b[2J\\u202e東京" in line for line in lines)
     assert all(visible(text) == text for text in (*lines, *cells))
 

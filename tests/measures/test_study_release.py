@@ -14,11 +14,12 @@ from statistics_reference import generated
 from statistics_runs import run_plan
 
 import ledgerfed as lf
+from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.study import Study
-from ledgerfed.audit.study_sections import study_sections
 from ledgerfed.measures.study_release import released
 from ledgerfed.measures.study_release_counts import Rule
-from ledgerfed.measures.study_text import NOT_FOR_PUBLICATION, RELEASED, summary_lines
+from ledgerfed.measures.study_tables import table_of
+from ledgerfed.measures.study_text import NOT_FOR_PUBLICATION, RELEASED
 from ledgerfed.protocol.totals import totals_model
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.results import result_of
@@ -107,12 +108,12 @@ def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subt
         assert not {"covariance", "influence", "cells", "columns"} & shown.table.keys()
     if tables["table"].rows:
         require_open_to_doubt(tables["table"], rule)
-    page = str(study_sections(study, str)).partition('id="sizes"')[0]
+    page = str(result_sections(study.results(str))).partition('id="sizes"')[0]
     cells = re.findall(r"<td>(\d+)(?: \(\d+\.\d\))?</td>", page)
     assert not [cell for cell in cells if 0 < int(cell) < rule.min_cell]
-    words = " ".join(line for shown in tables.values() for line in summary_lines(shown))
+    words = " ".join(line for shown in tables.values() for line in table_of(shown).lines())
     assert not [n for n in re.findall(r"(\d+) (?:rows|events|incomplete)", words) if int(n) < rule.min_cell]
-    assert NOT_FOR_PUBLICATION not in page + words + json.dumps(study.document(str))
+    assert NOT_FOR_PUBLICATION not in page + words + json.dumps(study.results(str).document())
 
 
 def test_margins_and_percentages_are_those_of_the_rounded_cells():

@@ -6,13 +6,14 @@ import signal
 import tomllib
 from pathlib import Path
 
+import httpx
 import numpy as np
 import pandas as pd
 import pytest
 from support.command_line import PROGRAM
 from support.node_processes import Running, called
 from support.second_verifier import verify_bundle
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 import ledgerfed as lf
 from ledgerfed.membership.federation_file import FOUNDED
@@ -225,6 +226,20 @@ def assert_complete(nodes, names):
     done("audit export --dir north -o bundle.zip")
     assert "task defect_rate 1 is a plug-in" in done("audit verify bundle.zip")
     assert verify_bundle(Path("bundle.zip")).failure is None
+    assert_shown(names)
+
+
+def assert_shown(names):
+    """The example's table is in `results` and on the dashboard, and the report has certified totals only."""
+    own, *totals = called("results", "--dir", "north", "--json").document["results"]
+    assert dict(zip(own["header"], *own["rows"], strict=True)) == pooled(*names)
+    assert totals == called("results", "--bundle", "bundle.zip", "--json").document["results"]
+    with Running(*PROGRAM, "serve", "--dir", "north", "--port", "0", "--json") as server:
+        url = server.expect(lambda line: "url" in line, SECONDS)["url"]
+        until(lambda: own["title"] in httpx.get(f"{url}/results", timeout=PATIENCE).text, server.last_words)
+    done("audit report --dir north -o report.html")
+    report = Path("report.html").read_text()
+    assert (totals[0]["title"] in report, own["title"] in report) == (True, False)
 
 
 @pytest.mark.slow

@@ -7,10 +7,12 @@ from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import quote
 
+from fastapi import Request
+
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED
+from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
-from ledgerfed.audit.study_sections import study_sections
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import RiskRound
@@ -66,7 +68,7 @@ from ledgerfed_api.risk_figures import (
     round_as_known,
 )
 from ledgerfed_api.statements import newest_statement
-from ledgerfed_api.studies import awaited, study_as_known, study_of
+from ledgerfed_api.studies import awaited, results_of, study_as_known
 from ledgerfed_api.sum_figures import sum_as_known, sum_figures, sum_of
 from ledgerfed_api.view import View
 
@@ -219,15 +221,16 @@ class Page:
             "has_weights": model is not None and has_weights(view, model),
         }
 
-    def results(self, *, is_released: bool) -> Context:
-        """Return the tables of a plan as far as they are certified; NotFoundError: the scheme is another."""
-        found, study = study_of(self.view, is_released=is_released)
+    def results(self, request: Request) -> Context:
+        """Return the tables as far as they are certified; raises as `results_of`."""
+        found, results, study = results_of(self.view, request)
         path = f"{self._base}/v1/federations/{to_hex(self.view.record.federation.contract)}/results"
         return {
             "number": found.number,
             "study": study,
+            "results": results,
             "awaited": awaited(self.view, study),
-            "sections": study_sections(study, self.name, lambda stem: f"{path}/{quote(stem)}.csv"),
+            "sections": result_sections(results, lambda stem: f"{path}/{quote(stem)}.csv"),
         }
 
     def sums(self, before: int | None) -> Context:

@@ -28,8 +28,8 @@ def resources(
     Only the page `of_risk` has the resources of risk federations. It has no other examples, since those are
     of a federation that forecasts. Only the page `of_sums` has the resources of secure sums, and only that
     `of_network` those of networks, which are its only examples too. The dashboard's own pages are left out.
-    The page `of_plug_in` has neither forecasts nor their examples. Only that `of_plan` has the results,
-    and only that `of_studies` the studies.
+    The page `of_plug_in` has neither forecasts nor their examples. Only that `of_plan` has examples of
+    results, and only that `of_studies` has the studies.
     """
     groups = {tag["name"]: {**tag, "resources": []} for tag in document["tags"]}
     own = "risk" if of_risk else "networks" if of_network else "results" if of_plan else None
@@ -45,7 +45,9 @@ def resources(
                 continue
             if tag == own:
                 groups[tag]["resources"].append(resource)
-            elif tag not in ("risk", "networks", "results"):
+            elif tag == "results":
+                groups[tag]["resources"].append(resource | {"example": None})
+            elif tag not in ("risk", "networks"):
                 groups[tag]["resources"].append(
                     resource | {"example": None} if own or of_plug_in else resource
                 )

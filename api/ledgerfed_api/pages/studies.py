@@ -132,7 +132,7 @@ def _result_pages(study: ListedStudy, *, own: bool, at_home: bool = False) -> li
         return []
     frame = frame_of(study.config, "")
     pages = (
-        ("/results", "Results", frame["planned"]),
+        ("/results", "Results", True),
         ("/risks", "My risk list", own and frame["risk_of"]),
         ("/forecasts", "My forecasts", own and frame["forecasts"]),
         ("/history#curves", "My learning curves", at_home and frame["trains"]),

@@ -12,7 +12,7 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed_api.access import base_of, is_at_home, may_read, reads_released, require_home, require_reader
+from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
@@ -233,12 +233,11 @@ def show_model(
         return _rendered(request, page, "model.html", page.model(page.view.round(of_round)))
 
 
-@router.get("/results", summary="Page: the results of a plan", **_PAGE)
+@router.get("/results", summary="Page: the results", **_PAGE)
 def show_results(request: Request, desk: DeskOf) -> Response:
-    """Table 1, survival curves and forest plots, with links to CSV; members' sizes, and who is awaited."""
+    """Any task's tables and figures, with links to CSV; of a plan also the sizes, and who is awaited."""
     with _page(request, desk) as page:
-        context = page.results(is_released=reads_released(request, desk.settings.workspace))
-        return _rendered(request, page, "results.html", context)
+        return _rendered(request, page, "results.html", page.results(request))
 
 
 @router.get("/sums", summary="Page: secure aggregation", **_PAGE)

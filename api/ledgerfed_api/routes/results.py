@@ -1,4 +1,4 @@
-"""The results of a federation that runs a plan of analyses.
+"""The results of a federation, whatever its task.
 
 Internal: it may change in any release.
 """
@@ -8,44 +8,33 @@ from __future__ import annotations
 from typing import Annotated
 from urllib.parse import quote
 
-from fastapi import APIRouter, Depends, Path, Request
+from fastapi import APIRouter, Path, Request
 from fastapi.responses import Response
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.measures.study_csv import csv_of
-from ledgerfed.measures.study_text import without_rows
-from ledgerfed.replay.words import namer
-from ledgerfed_api.access import reads_released
 from ledgerfed_api.paging import WholeAsked, cut_in_order
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.result_schemas import Result, ResultAnswer, ResultList
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
-from ledgerfed_api.studies import awaited, study_of
+from ledgerfed_api.studies import awaited, results_of
 
 router = APIRouter(prefix="/v1/federations/{federation}/results", tags=["results"])
 ResultId = Annotated[
-    str, Path(description="An analysis' id, or its name if that has no / and no .csv", examples=["table1"])
+    str, Path(description="A table's id, or its name if that has no / and no .csv", examples=["table1"])
 ]
 
 
-def _is_released(request: Request, desk: DeskOf) -> bool:
-    return reads_released(request, desk.settings.workspace)
+@router.get("", response_model=ResultList, summary="All tables of results")
+def list_results(desk: DeskOf, federation: FederationId, asked: WholeAsked, request: Request) -> Response:
+    """The newest certified tables; of a plan also how far it is, the members' sizes, and who is awaited.
 
-
-IsReleased = Annotated[bool, Depends(_is_released)]
-
-
-@router.get("", response_model=ResultList, summary="All analyses, and how far the plan is")
-def list_results(
-    desk: DeskOf, federation: FederationId, asked: WholeAsked, is_released: IsReleased
-) -> Response:
-    """The newest certified tables, the members' sizes, and who is awaited.
-
-    They are exact for the member and for a key for exact totals, and released for any other key.
+    Statistics are exact for the member and for a key for exact totals, and released for any other key. On the
+    member's machine, a request without a key also gets what only the member knows, such as its forecasts.
     """
     with desk.look(federation) as view:
-        found, study = study_of(view, is_released=is_released)
-        document = study.document(namer(view.names))
+        found, results, study = results_of(view, request)
+        document = results.document()
         page = cut_in_order(view, desk.cursors, asked, document.pop("results"), str(found.number))
         return reply_live(
             ResultList(
@@ -64,16 +53,16 @@ def list_results(
     "/{result_id}.csv",
     response_class=Response,
     responses={200: {"description": "The file", "content": {"text/csv": {"schema": {"type": "string"}}}}},
-    summary="One analysis as a table, for spreadsheets and data frames",
+    summary="One table, for spreadsheets and data frames",
 )
 def get_result_table(
-    desk: DeskOf, federation: FederationId, result_id: ResultId, is_released: IsReleased
+    desk: DeskOf, federation: FederationId, result_id: ResultId, request: Request
 ) -> Response:
     """UTF-8, with all digits. An apostrophe stands before text that would start a formula."""
     with desk.look(federation) as view:
-        stem, shown = study_of(view, is_released=is_released)[1].table(result_id, namer(view.names))
+        stem, shown = results_of(view, request)[1].named(result_id)
     if not shown.rows:
-        raise NotFoundError(without_rows(shown))
+        raise NotFoundError(shown.why_empty)
     headers = {
         "Cache-Control": "no-cache",
         "Content-Disposition": f"attachment; filename*=UTF-8''{quote(stem)}.csv",
@@ -82,13 +71,11 @@ def get_result_table(
     return Response(csv_of(shown), 200, headers, "text/csv")
 
 
-@router.get("/{result_id}", response_model=ResultAnswer, summary="One analysis")
-def get_result(
-    desk: DeskOf, federation: FederationId, result_id: ResultId, is_released: IsReleased
-) -> Response:
+@router.get("/{result_id}", response_model=ResultAnswer, summary="One table")
+def get_result(desk: DeskOf, federation: FederationId, result_id: ResultId, request: Request) -> Response:
     """Its rows and notes; while it runs or if it failed, its status and no rows."""
     with desk.look(federation) as view:
-        found, study = study_of(view, is_released=is_released)
-        stem, shown = study.table(result_id, namer(view.names))
+        found, results, _ = results_of(view, request)
+        stem, shown = results.named(result_id)
         result = Result(id=stem, **shown.document())
         return reply_live(ResultAnswer(round=found.number, result=result, meta=view.meta()))

@@ -13,6 +13,7 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.plugins import model_files
 from ledgerfed.forecasting.training.reading import read_rows, usable
+from ledgerfed.measures.results import Results
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
@@ -21,6 +22,7 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
@@ -149,6 +151,16 @@ class Forecasting(Task):
 
     def set_aside(self, home: Path, label: str) -> None:
         set_forecasts_aside(home, label)
+
+    def kept_manifests(self, home: Path) -> Sequence[Manifest]:
+        from ledgerfed.tasks.forecast.results import kept_manifests
+
+        return kept_manifests(home)
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        from ledgerfed.tasks.forecast.results import with_own_forecasts
+
+        return with_own_forecasts(home, certified)
 
     def open(self, home: Path) -> Member:
         return open_node(home)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.measures.results import Results
 from ledgerfed.membership.course_notes import course_in_words
 from ledgerfed.membership.data_use import DataUse
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, comments_of, setting_lines
@@ -22,6 +23,7 @@ from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.progress import Reporter
@@ -173,6 +175,15 @@ class VectorTask(Task):
         raise ConfigurationError(
             f"{config.name!r} trains a network, which cannot move; it goes on running on its contract"
         )
+
+    def kept_manifests(self, home: Path) -> Sequence[Manifest]:
+        return open_network(home).manifests()
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        """Add the metrics of the member's client."""
+        from ledgerfed.tasks.network.results import with_own_metrics
+
+        return with_own_metrics(home, certified)
 
     def open(self, home: Path) -> object:
         return open_network(home)

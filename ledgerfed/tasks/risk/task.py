@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.measures.results import Results
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
@@ -18,12 +19,14 @@ from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tasks.risk import data_use, init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
@@ -148,6 +151,14 @@ class RiskPrediction(Task):
             f"{config.name!r} is a risk federation, whose nodes would forget which cases they have "
             "disclosed, so it cannot move; it goes on running on its contract"
         )
+
+    def kept_manifests(self, home: Path) -> Sequence[Manifest]:
+        return RiskMember(home).manifests() if (home / MEMBER_FILE).exists() else ()
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        from ledgerfed.tasks.risk.results import with_own_model
+
+        return with_own_model(RiskMember(home), certified)
 
     def open(self, home: Path) -> RiskMember:
         return open_risk(home)

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ledgerfed.errors import NotFoundError
-from ledgerfed.measures.study import RUNNING, Shown, shown_tables
+from ledgerfed.measures.results import RUNNING
+from ledgerfed.measures.study import Shown, shown_tables
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.tasks.statistics.pulls import with_own_pulls

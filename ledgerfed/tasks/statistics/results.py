@@ -14,11 +14,12 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
-from ledgerfed.measures.study import RUNNING, Shown
+from ledgerfed.measures.results import RUNNING
+from ledgerfed.measures.study import Shown
 from ledgerfed.measures.study_csv import csv_of
 from ledgerfed.measures.study_curves import LogRank
 from ledgerfed.measures.study_release import released
-from ledgerfed.measures.study_text import summary_lines
+from ledgerfed.measures.study_tables import table_of
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.simulation.verdicts import round_table, verdict_table
@@ -126,7 +127,7 @@ class StatisticsResult:
 
     def summary(self) -> Summary:
         """Return the table as journals print it, with its notes."""
-        return Summary("\n".join(summary_lines(self._shown)))
+        return Summary("\n".join(table_of(self._shown).lines()))
 
     def to_csv(self, path: str | Path | None = None) -> str | None:
         """Write `table` to a CSV file, or return its text; no spreadsheet takes a name for a formula."""

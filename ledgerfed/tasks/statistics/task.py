@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.measures.results import Results
+from ledgerfed.measures.study_tables import AnalysisTable, table_of
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import (
     Chosen,
@@ -47,6 +49,7 @@ from ledgerfed.tasks.statistics.own_rows import (
 )
 from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
 from ledgerfed.tasks.statistics.planning import require_derivable
+from ledgerfed.tasks.statistics.pulls import with_own_pulls
 from ledgerfed.tasks.statistics.settings import (
     StatisticsSettings,
     analysis_in_words,
@@ -190,6 +193,11 @@ class MultiCentreStatistics(SummingTask):
             f"{config.name!r} is a study, whose plan is bound to its contract, so it cannot move; its "
             "results and its bundle stay valid"
         )
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        """Add the member's own pull on each fit."""
+        shown = [table.shows for table in certified.tables if isinstance(table, AnalysisTable)]
+        return replace(certified, tables=tuple(map(table_of, with_own_pulls(shown, home))))
 
     def open(self, home: Path) -> StatisticsMember:
         return StatisticsMember(home, partial(self.kept_model, home))

@@ -14,6 +14,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.plugins import model_files
+from ledgerfed.measures.results import Results
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places
@@ -171,6 +172,17 @@ class TransformerTraining(NetworkTraining):
 
     def describe_files(self, names: Sequence[str]) -> Iterable[str]:
         return *super().describe_files(names), *describe_forecasts(names)
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        from ledgerfed.tasks.forecast.results import with_own_forecasts
+        from ledgerfed.tasks.risk.results import PREDICT, comparison_table
+
+        certified = super().local_results(home, certified)
+        if not is_risk(home):
+            return with_own_forecasts(home, certified)
+        caveat = "the ensemble's weight was chosen on these cases, which flatters it"
+        compared = comparison_table(TransformerRiskMember(home).compare, [caveat])
+        return certified.with_tables(compared).with_notes(PREDICT)
 
     def open(self, home: Path) -> object:
         if not is_risk(home):

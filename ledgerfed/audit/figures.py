@@ -1,0 +1,89 @@
+"""Draws the figures of `Results`: curves with their intervals, and forest plots.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import cycle
+from math import ceil, floor, log10
+from typing import Final
+
+from markupsafe import Markup
+
+from ledgerfed.audit.plot import (
+    INK,
+    MAIN,
+    OTHER,
+    Axis,
+    Plot,
+    Point,
+    fitted,
+    linear_axis,
+    log_axis,
+    plot_with_rows,
+)
+from ledgerfed.display.text import visible
+from ledgerfed.measures.results import Curve, Figure, ForestPlot, LineChart
+
+_COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f8a00", "#808080")
+_DASHES: Final = ("", "7 3", "2 2")
+_WIDTH, _LONGEST, _TITLE, _UPRIGHT = 460, 26, 380, 260
+"""A plot that is still legible on a phone, the letters of a row's label, and the room for axes' titles."""
+_TICKS: Final = ((0.5, 0.67, 0.8, 1, 1.25, 1.5, 2), (0.1, 0.2, 0.5, 1, 2, 5, 10))
+_MOST_DECADES: Final = 6
+
+
+def svg_of(figure: Figure) -> Markup:
+    """Return a figure as SVG, in which all text is escaped."""
+    return _lines(figure) if isinstance(figure, LineChart) else _forest(figure)
+
+
+def _lines(chart: LineChart) -> Markup:
+    xs = [x for curve in chart.curves for x in curve.x] or [0.0]
+    ys = [y for curve in chart.curves for y in (*curve.y, *curve.lower, *curve.upper)] or [0.0]
+    title = fitted(chart.y_title, _UPRIGHT)
+    if chart.of_shares:
+        y = linear_axis(title, 0.0 if min(ys) < 0.5 else min(*ys, 0.95), 1, ".0%")
+    else:
+        y = linear_axis(title, min(ys), max(ys))
+    plot = Plot(chart.title, linear_axis(fitted(chart.x_title, _TITLE), min(xs), max(xs)), y, _WIDTH)
+    for curve, colour in zip(chart.curves, cycle(_COLOURS)):
+        if curve.lower:
+            plot.band(_points(curve, curve.lower), _points(curve, curve.upper), colour)
+    for curve, colour, dashes in zip(chart.curves, cycle(_COLOURS), cycle(_DASHES)):
+        plot.curve(_points(curve, curve.y), curve.label, colour, dashes)
+    return plot.svg()
+
+
+def _forest(figure: ForestPlot) -> Markup:
+    rows = [(one.value, one.lower, one.upper) for one in figure.estimates]
+    none = 1.0 if figure.of_ratios else 0.0
+    ends = [none, *(end for row in rows for end in row if end is not None)]
+    title = figure.x_title
+    x = _ratio_axis(title, ends) if figure.of_ratios else linear_axis(title, min(ends), max(ends))
+    labels = [visible(one.label) for one in figure.estimates]
+    plot = plot_with_rows(figure.title, x, labels or [""], width=_WIDTH, longest=_LONGEST)
+    plot.line([(none, plot.y.low), (none, plot.y.high)], INK, dashed=True)
+    for place, row in enumerate(rows):
+        value, low, high = (x.high if end is None else end for end in row)
+        plot.line([(low, -place), (high, -place)])
+        plot.dot((value, -place))
+    return plot.svg()
+
+
+def _points(curve: Curve, values: Sequence[float]) -> list[Point]:
+    return [*zip(curve.x, values, strict=True)]
+
+
+def _ratio_axis(title: str, ends: Sequence[float]) -> Axis:
+    """Return a logarithmic axis with at most seven ticks; what lies beyond a million stands at its end."""
+    for ticks in _TICKS:
+        if ticks[0] < min(ends) and max(ends) < ticks[-1]:
+            return log_axis(title, ends, ticks)
+    limit = 10.0**_MOST_DECADES
+    first, last = floor(log10(max(min(ends), 1 / limit))), ceil(log10(min(max(ends), limit)))
+    step = ceil((last - first) / 5)
+    powers = range(first // step * step, last + step, step)
+    return log_axis(title, ends, [10.0**power for power in powers])

@@ -1,0 +1,98 @@
+"""The `Results` of the schemes that train a model, from certified documents alone; `audit.study` has `sum`.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from math import isnan, prod
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.audit.risk_sections import predicted
+from ledgerfed.measures.defence_notes import notes_on
+from ledgerfed.measures.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
+from ledgerfed.measures.odds_ratios import OddsRatio
+from ledgerfed.measures.results import Estimate, ForestPlot, Grid, Results, Table
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.replay.words import Names
+
+if TYPE_CHECKING:
+    from ledgerfed.audit.report import AuditReport
+
+NO_ROUND: Final = "No round is certified yet."
+MOST_ESTIMATES: Final = 20
+_OF_ROUNDS: Final = ("round", "admitted", "rejected", "model")
+
+
+def audited_results(report: AuditReport, name: Names) -> Results:
+    """Return the results that a verification has computed again; it must have passed."""
+    assert report.config is not None
+    if report.study is not None:
+        return report.study.results(name)
+    return model_results(report.config, report.manifests, name, report.risk)
+
+
+def model_results(
+    config: FederationConfig, manifests: Sequence[Manifest], name: Names, risk: RiskFigures | None = None
+) -> Results:
+    """Return what the certified rounds with these manifests, oldest first, show to every member."""
+    model = to_hex(manifests[-1].model if manifests else config.genesis_model().hash())
+    said = f"The newest model is that of round {manifests[-1].round}." if manifests else NO_ROUND
+    tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
+    details = {"state": "running", "sums": 0, "model": model, "members": []}
+    return Results(tables=tables, notes=(said,), details=details)
+
+
+def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterable[str]) -> Table:
+    """Return a risk model's terms, with a forest plot of the clearest that have intervals."""
+    known = [one for one in terms if one.modality and not isnan(one.lower) and one.std_error]
+    clearest = sorted(known, key=lambda one: -abs(one.coefficient / one.std_error))[:MOST_ESTIMATES]
+    figure = ForestPlot(
+        title="Odds ratios",
+        x_title="odds ratio",
+        estimates=[Estimate(one.feature, one.odds_ratio, one.lower, one.upper) for one in clearest],
+        caption=f"The clearest {len(clearest)} of {len(known)}, with 95 % intervals.",
+        of_ratios=True,
+    )
+    return Table.of_records(
+        (one.document() for one in terms),
+        name="odds-ratios",
+        title=f"Odds ratios of {predicted(basis)} for a rise by `per`, with 95 % intervals",
+        notes=(*notes, NO_DEVICE),
+        figures=[figure] if clearest else [],
+    )
+
+
+def _of_risk(risk: RiskFigures | None, name: Names) -> Iterator[Table]:
+    if risk is not None:
+        notes = notes_on(risk.defences, name) if risk.defences else []
+        yield odds_ratio_table(risk.basis, risk.terms, [*notes, *[NOISY] * risk.is_noisy])
+
+
+def _of_network(config: FederationConfig) -> Iterator[Table]:
+    if config.network is not None:
+        rows = [
+            (one.name, " × ".join(map(str, one.shape)), prod(one.shape)) for one in config.network.tensors
+        ]
+        yield Table(
+            name="tensors", title="The model's tensors", header=("name", "shape", "values"), rows=rows
+        )
+
+
+def _rounds(manifests: Sequence[Manifest], name: Names) -> Table:
+    rows = [
+        (
+            one.round,
+            sum(verdict.admitted for verdict in one.verdicts),
+            "; ".join(f"{name(v.index)} {v.reason.words}" for v in one.verdicts if v.is_left_out),
+            to_hex(one.model),
+        )
+        for one in manifests[-ROUNDS:]
+    ]
+    short = tuple((str(number), str(count), who, f"{model[:10]}…") for number, count, who, model in rows)
+    title = f"The newest certified rounds, at most {ROUNDS}"
+    return Table(name="rounds", title=title, header=_OF_ROUNDS, rows=rows, grid=Grid(_OF_ROUNDS, short))

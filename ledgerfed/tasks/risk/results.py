@@ -1,0 +1,54 @@
+"""What a member of a risk federation adds to the certified results: intervals, and its own gain."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.audit.scheme_results import odds_ratio_table
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.measures.odds_ratios import OddsRatio
+from ledgerfed.measures.results import Results, Table
+from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.risk.measuring import CENSORED, WEIGHTED
+from ledgerfed.tasks.risk.member import NO_OWN_CASES, RiskMember
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+PREDICT: Final = "`ledgerfed predict` ranks your patients or machines by their risks."
+
+
+def with_own_model(member: RiskMember, certified: Results) -> Results:
+    """Return the results with the odds ratios as the member estimates them; NotFoundError: no model yet."""
+    with warnings.catch_warnings():  # the comparison says what is wrong with the member's files
+        warnings.filterwarnings("ignore", NO_OWN_CASES)
+        terms = [OddsRatio(**row) for row in member.coefficients().to_dict("records")]
+    try:
+        notes = member.model_notes(member.cohort())
+    except LedgerFedError:  # the same
+        notes = member.model_notes()
+    compared = comparison_table(member.compare, [compared_on(member.privacy)])
+    return certified.with_tables(odds_ratio_table(member.basis, terms, notes), compared).with_notes(PREDICT)
+
+
+def compared_on(privacy: SecureSum | None) -> str:
+    """Return on which cases a member's local model is compared with the federated one."""
+    if privacy is None:
+        return "on your own held-out patients or machines"
+    if privacy.noise is None:
+        return "on your own held-out patients or machines; their part in the sums is taken out approximately"
+    return "on your own patients or machines; the federated model has seen them, which flatters it"
+
+
+def comparison_table(compare: Callable[[], pd.DataFrame], notes: Iterable[str]) -> Table:
+    """Return the measures on the member's own cases, or why there are none."""
+    named = {"name": "comparison", "title": "Your local model and the federated one"}
+    try:
+        frame = compare()
+    except LedgerFedError as error:
+        return Table.of_records((), **named, status="failed", problem=str(error))
+    return Table.of_records(
+        frame.to_dict("records"), **named, notes=(*notes, *[WEIGHTED] * (CENSORED in frame))
+    )
