@@ -1,4 +1,4 @@
-"""Check an audit bundle of a federation without ledgerfed, by what protocol.md says and by nothing else.
+"""Check an audit bundle of a federation without ledgerfed, by protocol.md and protocol/, and nothing else.
 
     pip install pycryptodome btclib-secp256k1
     python verify_bundle.py bundle.zip --genesis 0x… --block 0x… --code runtime.txt

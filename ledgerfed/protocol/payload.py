@@ -1,9 +1,9 @@
-"""An update, and its canonical bytes, the payload (docs/protocol.md).
+"""An update, and its canonical bytes, the payload (docs/protocol/information.md).
 
 Rules:
 - integers only; a decoder accepts exactly the bytes that the encoder writes (threats N7, N11);
 - values in the opening (schema, base model, sample count) are not repeated, so a payload is decoded together
-  with its opening (docs/protocol.md);
+  with its opening (docs/protocol/information.md);
 - row i of R and z_i share one power of two: value = mantissa * 2^-exponents[i];
 - the diagonal of R is positive, so R is the Cholesky factor of a positive definite matrix.
 """

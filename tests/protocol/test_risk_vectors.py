@@ -1,4 +1,4 @@
-"""The pinned bytes of rules 4 and 7 are what docs/protocol.md says, computed here a second time."""
+"""The pinned bytes of rules 4 and 7 are what docs/protocol/newton.md says, computed here a second time."""
 
 from __future__ import annotations
 

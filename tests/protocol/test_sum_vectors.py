@@ -1,4 +1,4 @@
-"""The pinned bytes of secure sums are what docs/protocol.md says, as the second verifier computes them."""
+"""The pinned bytes of secure sums follow docs/protocol/secure-aggregation.md, by the second verifier."""
 
 from __future__ import annotations
 

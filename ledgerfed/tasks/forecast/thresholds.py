@@ -2,7 +2,7 @@
 
 Each is the value that an honest update exceeds with a probability of FALSE_REJECTION at most, given the
 number of columns d, the number of members, and the fewest rows that an update may claim, 3 d.
-docs/protocol.md has the formulas, and `python -m studies.honest_admission` measures the rate.
+docs/protocol/information.md has the formulas, and `python -m studies.honest_admission` measures the rate.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The analyses of a statistics plan, from opened totals to tables, in integers (docs/protocol.md).
+"""A plan's analyses, from opened totals to tables, in integers (docs/protocol/statistics.md).
 
 Internal: it may change in any release.
 """
