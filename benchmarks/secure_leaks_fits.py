@@ -7,8 +7,8 @@ subtract their own updates; they know the 4,000 stays of set A, and the tested p
 their tests is learnt with the two sets exchanged. The blend or the plain test counts, whichever is better.
 
 Each line has the AUROC among all patients and among those who died: means over the seeds, with standard
-errors. `--set A` measures on the set that constants may be chosen on. docs/measurements/privacy.md has the
-last results.
+errors. `--set A` measures on the set that constants may be chosen on.
+docs/measurements/secure-aggregation.md has the last results.
 """
 
 from __future__ import annotations

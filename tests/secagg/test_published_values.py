@@ -14,7 +14,7 @@ FIELD = 2**256 - 2**32 - 977
 
 
 def documented_x(index: int) -> int:
-    """Return the first hash of docs/protocol/secure-aggregation.md that is the x of a point on y^2 = x^3 + 7."""
+    """Return the first hash of docs/protocol/secure-aggregation.md that is an x on y^2 = x^3 + 7."""
     for attempt in range(256):
         parts = b"generator", index.to_bytes(32) + attempt.to_bytes(32)
         framed = b"LFH1" + b"".join(len(part).to_bytes(8) + part for part in parts)
