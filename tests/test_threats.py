@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from threats.catalogue import MODEL_PAGE, ROOT, TESTS_PAGE, Removal, marked, threats, unmarked, written
+from threats.catalogue import ROOT, TABLE_PAGE, TESTS_PAGE, Removal, marked, threats, unmarked, written
 
 NAMES = [*(f"N{k}" for k in range(1, 20)), *(f"V{k}" for k in range(1, 8))]
 KNOWN = threats()
@@ -43,7 +43,7 @@ def test_no_marker_names_an_unknown_threat(found):
     assert not {place: names for place, names in strangers.items() if names}
 
 
-@pytest.mark.parametrize("page", [MODEL_PAGE, TESTS_PAGE], ids=lambda page: page.name)
+@pytest.mark.parametrize("page", [TABLE_PAGE, TESTS_PAGE], ids=lambda page: page.name)
 def test_the_pages_list_the_threats_and_tests_that_are_there(found, page):
     assert page.read_text("utf-8") == written(KNOWN, found)[page], "run python tests/threats/catalogue.py"
 

@@ -1,6 +1,6 @@
 """The threats by name, the tests that are marked with them, and the two pages that list them.
 
-`python tests/threats/catalogue.py` writes the generated parts of docs/explanation/threats.md and
+`python tests/threats/catalogue.py` writes the generated parts of docs/reference/threats.md and
 docs/reference/threat-tests.md; a test compares them.
 """
 
@@ -18,7 +18,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TESTS = ROOT / "tests"
-MODEL_PAGE = ROOT / "docs" / "explanation" / "threats.md"
+TABLE_PAGE = ROOT / "docs" / "reference" / "threats.md"
 TESTS_PAGE = ROOT / "docs" / "reference" / "threat-tests.md"
 TABLE = "<!-- the table, written by python tests/threats/catalogue.py -->"
 FURTHER = "<!-- the other table, written by python tests/threats/catalogue.py -->"
@@ -80,11 +80,11 @@ def unmarked() -> tuple[tuple[str, str], ...]:
 
 def written(known: Sequence[Threat], tests: Sequence[Marked]) -> dict[Path, str]:
     """Return the text of both pages, with their generated parts as they must be."""
-    model = MODEL_PAGE.read_text(encoding="utf-8")
+    model = TABLE_PAGE.read_text(encoding="utf-8")
     model = _between(model, TABLE, _table([threat for threat in known if threat.removals]))
     model = _between(model, FURTHER, _short_table([threat for threat in known if not threat.removals]))
     listing = _between(TESTS_PAGE.read_text(encoding="utf-8"), LIST, _list(known, tests))
-    return {MODEL_PAGE: model, TESTS_PAGE: listing}
+    return {TABLE_PAGE: model, TESTS_PAGE: listing}
 
 
 def _threat(entry: dict[str, Any]) -> Threat:
