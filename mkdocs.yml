@@ -67,5 +67,6 @@ plugins:
 hooks:
   - scripts/docs_site/navigation.py
   - scripts/docs_site/python_names.py
+  - scripts/docs_site/rest_fields.py
   - scripts/docs_site/repository_links.py
   - scripts/docs_site/github_markdown.py
