@@ -9,7 +9,7 @@ from datetime import UTC, timedelta, timezone
 from functools import cached_property
 from itertools import count
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 import numpy as np
 
@@ -27,9 +27,6 @@ from ledgerfed.limits import checked_horizon
 from ledgerfed.measures.gain import Gain
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
-from ledgerfed.neural.forecast_model import ForecastTransformer
-from ledgerfed.neural.forecast_plan import ForecastPlan, read_plan
-from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -37,6 +34,7 @@ from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.storage.member_record import Files, MemberData, refusals, remembered
+from ledgerfed.runtime.task import task_for
 from ledgerfed.store import BlobStore
 from ledgerfed.tables.member import MemberRows, read_member
 from ledgerfed.tasks.forecast.table_extent import shrunk_note
@@ -50,6 +48,16 @@ if TYPE_CHECKING:
 
 SHOWN: Final = 20
 """The most series that an error message lists."""
+
+
+class TrainsForecaster(Protocol):
+    """A task whose global model is a neural network that forecasts."""
+
+    def forecast_plan(self, config: FederationConfig) -> Any:
+        """Return what describes the network; its `basis` has the inputs."""
+
+    def forecaster(self, home: Path, config: FederationConfig, model: GlobalModel) -> Shared:
+        """Return the network with a certified model's weights."""
 
 
 def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
@@ -106,10 +114,13 @@ class Member(WithoutWithdrawals):
         return Basis.from_bytes(self._config.basis) if self.plan is None else self.plan.basis
 
     @cached_property
-    def plan(self) -> ForecastPlan | None:
+    def plan(self) -> Any:
         """The Transformer that the federation trains; None if its model is linear."""
-        network = self._config.network
-        return None if network is None else read_plan(network.builtin or "")
+        return self._trainer and self._trainer.forecast_plan(self._config)
+
+    @cached_property
+    def _trainer(self) -> TrainsForecaster | None:
+        return None if self._config.network is None else cast(TrainsForecaster, task_for(self._config))
 
     @cached_property
     def _config(self) -> FederationConfig:
@@ -201,11 +212,9 @@ class Member(WithoutWithdrawals):
 
     def _shared(self) -> Shared:
         model = self.global_model()
-        network = self._config.network
-        if network is None or self.plan is None:
-            return model
-        weights = read_model(network, model, BlobStore(self.directory / "blobs").get)
-        return ForecastTransformer(self.plan, weights)
+        return (
+            model if self._trainer is None else self._trainer.forecaster(self.directory, self._config, model)
+        )
 
     def forecast(
         self,

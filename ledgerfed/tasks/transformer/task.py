@@ -20,10 +20,14 @@ from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Line
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.task import of_another_task
+from ledgerfed.neural.forecast_model import ForecastTransformer
+from ledgerfed.neural.forecast_plan import ForecastPlan, read_plan
+from ledgerfed.neural.vectors import read_model
 from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.node_setup import member_data
@@ -33,6 +37,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.member_record import MemberData, continued
 from ledgerfed.runtime.task import Recorder, Seat
+from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings
 from ledgerfed.tasks.forecast.member import open_node
@@ -172,6 +177,13 @@ class TransformerTraining(NetworkTraining):
 
     def describe_files(self, names: Sequence[str]) -> Iterable[str]:
         return *super().describe_files(names), *describe_forecasts(names)
+
+    def forecast_plan(self, config: FederationConfig) -> ForecastPlan:
+        return read_plan(read_network_basis(config.basis).builtin or "")
+
+    def forecaster(self, home: Path, config: FederationConfig, model: GlobalModel) -> ForecastTransformer:
+        weights = read_model(read_network_basis(config.basis), model, BlobStore(home / "blobs").get)
+        return ForecastTransformer(self.forecast_plan(config), weights)
 
     def local_results(self, home: Path, certified: Results) -> Results:
         from ledgerfed.tasks.forecast.results import with_own_forecasts
