@@ -2,31 +2,30 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
-from ledgerfed.commands import functions as commands
-from ledgerfed.commands.consortium import Consortium, ConsortiumStudy
-from ledgerfed.commands.moving_rounds import move_rounds
-from ledgerfed.commands.opening import open_directory
-from ledgerfed.commands.simulate import simulate
 from ledgerfed.compat.python.datasets import load_transit
 from ledgerfed.compat.python.deployment import deploy
 from ledgerfed.compat.python.gateway import LedgerGateway
 from ledgerfed.consensus import RoundInput, authenticate, decide
-from ledgerfed.datasets.liver import load_liver
+from ledgerfed.data.datasets.liver import load_liver
+from ledgerfed.data.regression import Basis, Design, Information
+from ledgerfed.data.regression.basis import ChannelTerm
+from ledgerfed.data.series import Panel, split
+from ledgerfed.data.series.panel import Modality
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, LedgerFedError, NotFoundError
-from ledgerfed.exchange import Basis, Design, Information
-from ledgerfed.exchange.basis import ChannelTerm
 from ledgerfed.ledger.keys import LocalSigner
-from ledgerfed.models import Family, Fitted, load_family
-from ledgerfed.neural.forecast_model import load_transformer
-from ledgerfed.neural.torch_client import TorchClient
-from ledgerfed.node import NodeAgent, Ports, run_rounds
+from ledgerfed.node.rounds import NodeAgent, Ports, run_rounds
+from ledgerfed.node.runtime.progress import NodeEvent
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
-from ledgerfed.runtime.progress import NodeEvent
-from ledgerfed.series import Panel, split
-from ledgerfed.series.panel import Modality
+from ledgerfed.sdk import functions as commands
+from ledgerfed.sdk.consortium import Consortium, ConsortiumStudy
+from ledgerfed.sdk.moving_rounds import move_rounds
+from ledgerfed.sdk.opening import open_directory
+from ledgerfed.sdk.simulate import simulate
 from ledgerfed.store import open_store
+from ledgerfed.tasks.forecast.families import Family, Fitted, load_family
 from ledgerfed.tasks.forecast.member import Member
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
+from ledgerfed.tasks.network.clients.torch_client import TorchClient
 from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
 from ledgerfed.tasks.risk.member import RiskMember
@@ -34,6 +33,7 @@ from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_ri
 from ledgerfed.tasks.statistics.member import StatisticsMember
 from ledgerfed.tasks.statistics.results import Description, RegressionResult, SurvivalCurves
 from ledgerfed.tasks.statistics.study import Study, simulate_statistics
+from ledgerfed.tasks.transformer.model.forecast_model import load_transformer
 from ledgerfed.tasks.transformer.simulation.risk import RiskTransformerSimulation, simulate_risk_transformer
 
 __all__ = [

@@ -181,7 +181,7 @@ def main(base: str = "HEAD") -> None:
     if tree.parsed:
         CACHE.with_suffix(".draft").write_text(json.dumps(tree.parsed))
         CACHE.with_suffix(".draft").replace(CACHE)
-    slow = [file for file in files if _SLOW.search(tree.texts[file]) or file.startswith("tests/studies/")]
+    slow = [file for file in files if _SLOW.search(tree.texts[file]) or file.startswith("tests/experiments/")]
     said = [f"{len(changed)} files differ from {base}, and reach {len(files)} files of tests."]
     if slow:
         (ROOT / SLOW_LIST).write_text("".join(f"{file}\n" for file in slow))

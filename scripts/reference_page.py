@@ -14,18 +14,18 @@ from typing import Any, Final
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
-from support.founding_settings import DECISIONS
+from support.federations.founding_settings import DECISIONS
 from typer.main import get_command
 
 from ledgerfed.cli.app import EPILOG, app
 from ledgerfed.cli.examples import description_in, examples_in
 from ledgerfed.cli.help_layout import SECTIONS, by_heading, summary_of
-from ledgerfed.commands.task_options import HEADINGS, built_in
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings, spelled
 from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.tables.source import Source
+from ledgerfed.sdk.task_options import HEADINGS, built_in
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ROOT: Final = Path(__file__).resolve().parents[1]

@@ -6,10 +6,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from support.browser import browsing
-from support.command_line import PROGRAM
-from support.node_processes import Running, called
-from support.waiting import until
+from support.harness.browser import browsing
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Running, called
+from support.harness.waiting import until
 
 WIDTH, HEIGHT = 1_100, 1_290
 

@@ -18,19 +18,20 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import EVERYTHING, admit
 from ledgerfed_api.routes.risks import EXAMPLE
-from support import served_studies, shown_studies
-from support.forecasting_member import forecasting_member
-from support.network_walk import NetworkWalk, genesis_of
-from support.reported_metrics import report
-from support.risk_walk import converged_walk, index
-from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
-from support.sum_walk import eventful_sums
+from support.federations import served_studies
+from support.federations.simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.forecast.forecasting_member import forecasting_member
+from support.histories.network_walk import NetworkWalk, genesis_of
+from support.histories.risk_walk import converged_walk, index
+from support.histories.sum_walk import eventful_sums
+from support.network.reported_metrics import report
+from support.statistics import shown_studies
 
-from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network_basis import Tensor
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.store import open_store
+from ledgerfed.store.indexer import Finality, observe
 
 EXAMPLES = Path(__file__).parents[1] / "api" / "ledgerfed_api" / "examples.json"
 PATHS = {

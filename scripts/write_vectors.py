@@ -21,12 +21,12 @@ from typing import Any
 
 import numpy as np
 
-from ledgerfed import secagg
-from ledgerfed.aggregation.differences import encode_difference
-from ledgerfed.aggregation.shards import encode_shard
-from ledgerfed.consensus import RoundInput, decide
+from ledgerfed.consensus import RoundInput, decide, secagg
+from ledgerfed.consensus.aggregation.differences import encode_difference
+from ledgerfed.consensus.aggregation.shards import encode_shard
 from ledgerfed.consensus.newton.descent import DESCENT, standing
 from ledgerfed.consensus.reputation import influence, train_step
+from ledgerfed.consensus.secagg.pedersen import generator
 from ledgerfed.consensus.secure.outcome import VerifiedSum
 from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.consensus.summed_round import batch_terms, conclude
@@ -80,7 +80,6 @@ from ledgerfed.protocol.transition import (
 )
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VectorUpdate, encode_vector
-from ledgerfed.secagg.pedersen import generator
 
 HERE = Path(__file__).parents[1] / "tests" / "vectors"
 FEDERATION = Federation(31337, keccak(b"contract")[-20:])

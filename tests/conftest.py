@@ -26,16 +26,20 @@ import pytest
 from hypothesis import HealthCheck, settings
 from install_programs import install_again
 from sqlalchemy import make_url
-from support import chains
-from support.installed_programs import INSTALLED, program
-from support.node_processes import called
-from support.processes import finished, started
-from support.shared_fixtures import made_once
-from support.waiting import PATIENCE, until
+from support.chain import chains
+from support.harness.installed_programs import INSTALLED, program
+from support.harness.node_processes import called
+from support.harness.processes import finished, started
+from support.harness.shared_fixtures import made_once
+from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.store import Store, open_store
 
-pytest_plugins = ["support.memory_files", "support.process_guard", "support.run_record"]
+pytest_plugins = [
+    "support.harness.memory_files",
+    "support.harness.process_guard",
+    "support.harness.run_record",
+]
 
 # Every run draws the same examples, and takes the time that it needs: others use the machine too.
 settings.register_profile(
@@ -95,8 +99,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if by_fixture or item.path.parent.name in _DIRECTORIES_OF_INTEGRATION:
             item.add_marker(pytest.mark.integration)
     # These files run whole federations: first, so that no worker ends alone with one.
-    here = Path(__file__).parent
-    items.sort(key=lambda item: item.path.parent != here and not item.path.stem.endswith("_nodes"))
+    first = Path(__file__).parent, Path(__file__).with_name("end_to_end")
+    items.sort(key=lambda item: item.path.parent not in first and not item.path.stem.endswith("_nodes"))
 
 
 def pytest_collection_finish() -> None:

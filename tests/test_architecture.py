@@ -18,9 +18,11 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[1]
-EXACT = ("protocol", "aggregation", "consensus", "secagg")
-DRAWS = "secagg/hpke.py"
+EXACT = ("protocol", "consensus")
+DRAWS = "consensus/secagg/hpke.py"
 """The one file of those packages that draws randomness; nothing that decides imports it."""
+DECIDE_NOTHING = ("protocol/outbox.py", "protocol/replay/words.py")
+"""A transaction on its way to the chain, and events as sentences with their dates."""
 BANNED_CALLS = {"float", "open", "print", "input", "eval", "exec", "complex", "hash", "id", "__import__"}
 ALLOWED_MODULES = {
     "__future__",
@@ -43,11 +45,11 @@ ALLOWED_MODULES = {
     "numpy",
 }
 ALLOWED_MATH = {"comb", "gcd", "isqrt", "prod"}
-ARRAYS = "aggregation/"
+ARRAYS = "consensus/aggregation/"
 """The one package of the exact wing that may import numpy, for integer arrays."""
-FLOAT64 = "aggregation/integers.py"
+FLOAT64 = "consensus/aggregation/integers.py"
 """The one file of it where floats decide: integers that they hold without rounding, multiplied by BLAS."""
-PROPOSALS = "aggregation/proposal.py"
+PROPOSALS = "consensus/aggregation/proposal.py"
 """The one file of it where floats are rounded; `aggregation/solving.py` asks it and proves the answer."""
 ALLOWED_NUMPY = {
     *("int32", "int64", "bool_", "generic", "ndarray", "NDArray"),
@@ -67,7 +69,7 @@ FLOAT_METHODS = {"mean", "std", "var"}
 
 def exact_files() -> list[Path]:
     found = {path for name in EXACT for path in (ROOT / "ledgerfed" / name).rglob("*.py")}
-    return sorted(found - {ROOT / "ledgerfed" / DRAWS})
+    return sorted(found - {ROOT / "ledgerfed" / name for name in (DRAWS, *DECIDE_NOTHING)})
 
 
 def modules_of(node: ast.AST) -> list[str]:
@@ -150,7 +152,7 @@ def test_only_the_solver_that_proves_them_takes_proposals_of_floats():
             for m in modules_of(n)
         )
     }
-    assert takers == {"aggregation/solving.py"}
+    assert takers == {"consensus/aggregation/solving.py"}
 
 
 @pytest.mark.parametrize(
@@ -188,21 +190,21 @@ def test_the_check_finds_what_it_bans(source):
     [
         ("protocol/score.py", "import numpy as np"),
         ("consensus/decide.py", "import numpy.typing as npt"),
-        ("aggregation/wide.py", "import numpy.random"),
-        ("aggregation/wide.py", "from numpy import random"),
-        ("aggregation/wide.py", "from numpy.linalg import norm"),
-        ("aggregation/wide.py", "x = np.zeros(3)"),
-        ("aggregation/wide.py", "x = np.zeros(3, np.float64)"),
-        ("aggregation/integers.py", "x = np.zeros(3, np.float16)"),
-        ("aggregation/stack.py", "x = np.zeros(3, np.float32)"),
-        ("aggregation/integers.py", "x = np.linalg.norm(a)"),
-        ("aggregation/integers.py", "x = np.sqrt(a)"),
-        ("aggregation/proposal.py", "x = np.random.default_rng(1)"),
-        ("aggregation/solving.py", "x = np.linalg.inv(a)"),
-        ("aggregation/wide.py", "x = np.mean(a)"),
-        ("aggregation/wide.py", "x = a.mean()"),
-        ("aggregation/wide.py", "x = np.true_divide(a, b)"),
-        ("aggregation/wide.py", "x = np.random.default_rng(1)"),
+        ("consensus/aggregation/wide.py", "import numpy.random"),
+        ("consensus/aggregation/wide.py", "from numpy import random"),
+        ("consensus/aggregation/wide.py", "from numpy.linalg import norm"),
+        ("consensus/aggregation/wide.py", "x = np.zeros(3)"),
+        ("consensus/aggregation/wide.py", "x = np.zeros(3, np.float64)"),
+        ("consensus/aggregation/integers.py", "x = np.zeros(3, np.float16)"),
+        ("consensus/aggregation/stack.py", "x = np.zeros(3, np.float32)"),
+        ("consensus/aggregation/integers.py", "x = np.linalg.norm(a)"),
+        ("consensus/aggregation/integers.py", "x = np.sqrt(a)"),
+        ("consensus/aggregation/proposal.py", "x = np.random.default_rng(1)"),
+        ("consensus/aggregation/solving.py", "x = np.linalg.inv(a)"),
+        ("consensus/aggregation/wide.py", "x = np.mean(a)"),
+        ("consensus/aggregation/wide.py", "x = a.mean()"),
+        ("consensus/aggregation/wide.py", "x = np.true_divide(a, b)"),
+        ("consensus/aggregation/wide.py", "x = np.random.default_rng(1)"),
     ],
 )
 def test_the_check_finds_numpy_that_makes_floats(where, source):
@@ -212,8 +214,11 @@ def test_the_check_finds_numpy_that_makes_floats(where, source):
 @pytest.mark.parametrize(
     ("where", "source"),
     [
-        ("aggregation/wide.py", "import numpy as np\nimport numpy.typing as npt\nx = np.zeros(3, np.int64)"),
-        ("aggregation/integers.py", "x = np.empty((3, 4)).astype(np.float64)"),
+        (
+            "consensus/aggregation/wide.py",
+            "import numpy as np\nimport numpy.typing as npt\nx = np.zeros(3, np.int64)",
+        ),
+        ("consensus/aggregation/integers.py", "x = np.empty((3, 4)).astype(np.float64)"),
     ],
 )
 def test_the_check_lets_integer_arrays_pass(where, source):
@@ -248,15 +253,16 @@ def test_every_package_has_its_layer():
     assert present <= listed
 
 
-def test_tests_of_the_product_import_nothing_from_the_studies():
-    """tests/compat may still run a study, through a released command."""
+def test_tests_of_the_product_import_nothing_from_the_experiments():
+    """tests/compat may still run an experiment, through a released command."""
     found = [
         f"{path.relative_to(ROOT)}:{node.lineno}: {module}"
         for path in (ROOT / "tests").rglob("*.py")
-        if not path.is_relative_to(ROOT / "tests" / "studies") and "studies" in path.read_text("utf-8")
+        if not path.is_relative_to(ROOT / "tests" / "experiments")
+        and "experiments" in path.read_text("utf-8")
         for node in ast.walk(ast.parse(path.read_text("utf-8")))
         for module in modules_of(node)
-        if module.split(".")[0] == "studies"
+        if module.split(".")[0] == "experiments"
     ]
     assert found == []
 

@@ -1,5 +1,5 @@
 import pytest
-from support import client_programs
+from support.chain import client_programs
 
 
 @pytest.fixture

@@ -18,15 +18,15 @@ MECHANISM = "ledgerfed/protocol/quorum.py"
 THRESHOLDS = {"quorum", "faults", "min_updates", "quorum_among", "faults_among", "hostile_bound"}
 COUNTS = {"len", "sum", "Counter"}
 FORMULA = re.compile(r"\(.+ - 1\) // 3|2 \* .+ // 3 \+ 1")
-PLANS = ("ledgerfed/simulation/", "ledgerfed/evaluation/")
+PLANS = ("ledgerfed/node/simulation/", "ledgerfed/cli/evaluation/")
 """They decide what to play, and receive no messages."""
 NO_VOTES = {
     "ledgerfed/consensus/collusion.py:suspects": "limits how many validators are silenced",
     "ledgerfed/consensus/collusion.py:_spread": "picks a rank among distances",
     "ledgerfed/membership/epochs.py:without_place": "compares a setting with the size of the registry",
     "ledgerfed/protocol/configuration.py:_require_all_in_a_sum": "compares a setting with the seats",
-    "ledgerfed/replay/epochs.py:require_applicable": "compares a setting with the size of the registry",
-    "ledgerfed/replay/founding.py:_begin": "compares a setting with the size of the registry",
+    "ledgerfed/protocol/replay/epochs.py:require_applicable": "compares a setting with the registry's size",
+    "ledgerfed/protocol/replay/founding.py:_begin": "compares a setting with the size of the registry",
     "ledgerfed/tasks/forecast/simulation/rounds.py:play": "decides what to play, and receives no messages",
     "ledgerfed/tasks/transformer/simulation/forecast.py:play_transformer": "decides what to play, likewise",
 }

@@ -38,7 +38,15 @@ def test_each_module_was_seen_in_the_oldest_version_that_is_allowed(names) -> No
 def test_nothing_is_imported_that_only_the_tests_install(names) -> None:
     wanted = [*declared(), *(one for extra in (*SERVERS_EXTRAS, "compare") for one in declared(extra))]
     known = {module.partition(".")[0] for one in wanted for module in modules_of(one.name)}
-    known |= {"ledgerfed", "ledgerfed_api", "chain_devnet", "studies", "_typeshed", *sys.stdlib_module_names}
+    known |= {
+        "ledgerfed",
+        "ledgerfed_api",
+        "chain_devnet",
+        "experiments",
+        "benchmarks",
+        "_typeshed",
+        *sys.stdlib_module_names,
+    }
     known |= {"torch", "mlflow"}  # extras that the tests lack
     known |= {"flwr"}  # only a worker imports it, under the interpreter of the member's app
     known |= {"polars"}  # a library whose frames a caller may bring

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.doc_references import Repository
+from support.harness.doc_references import Repository
 
 ROOT = Path(__file__).parent.parent
 PROJECT = Repository(ROOT)
@@ -15,7 +15,7 @@ SOURCES = [
     "chain_devnet",
     "contracts",
     "migrations",
-    "studies",
+    "experiments",
     "benchmarks",
     "scripts",
     "tests",
@@ -50,7 +50,8 @@ SMALL = {
     "docs/adr/0001-first.md": "# First\n",
     "ledgerfed/__init__.py": "",
     "ledgerfed/__init__.pyi": "from ledgerfed.consensus.weights import weigh as weigh\n",
-    "ledgerfed/compat/moved_modules.py": 'MOVED = {"fusion": "", "consensus.standing": "consensus.scores"}\n',
+    "ledgerfed/compat/moved_modules.py": 'MOVED = {"fusion": "", "consensus.standing": "consensus.scores"}\n'
+    'PREFIXES = {"secagg": "consensus"}\n',
     "ledgerfed/compat/evaluate_studies.py": "MOVED = REPLACED = {}\n",
     "ledgerfed/compat/python/consensus/old.py": "",
     "ledgerfed/consensus/__init__.py": "",

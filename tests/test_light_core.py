@@ -8,8 +8,8 @@ import sys
 import pytest
 
 pytestmark = pytest.mark.integration
-OF_TASKS = ("tasks", "forecasting", "risk", "neural", "models", "exchange", "modalities", "series")
-OF_SECURE_SUMS = ("node.secure", "secagg.hpke")
+OF_TASKS = ("tasks", "data.regression", "data.modalities", "data.series")
+OF_SECURE_SUMS = ("node.rounds.secure", "consensus.secagg.hpke")
 
 
 def loaded_by(*modules: str) -> set[str]:
@@ -25,12 +25,12 @@ def within(loaded: set[str], *packages: str) -> set[str]:
 
 
 def test_the_running_node_imports_no_task_no_method_and_no_secure_sum() -> None:
-    loaded = loaded_by("runtime.node")
-    assert "node.agent" in loaded
+    loaded = loaded_by("node.runtime.node")
+    assert "node.rounds.agent" in loaded
     assert within(loaded, *OF_TASKS, *OF_SECURE_SUMS) == set()
-    assert within(loaded, "tables") <= {"tables", "tables.source"}
+    assert within(loaded, "data.tables") <= {"data.tables", "data.tables.source"}
 
 
 def test_tasks_import_secure_sums_only_when_they_are_asked_for_summands() -> None:
-    loaded = loaded_by("runtime.node", "tasks.forecast.node", "tasks.risk.node", "tasks.network.learner")
+    loaded = loaded_by("node.runtime.node", "tasks.forecast.node", "tasks.risk.node", "tasks.network.learner")
     assert within(loaded, *OF_SECURE_SUMS) == set()

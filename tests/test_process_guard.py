@@ -9,15 +9,15 @@ from pathlib import Path
 
 import psutil
 import pytest
-from support.command_line import run_in_shell
-from support.processes import finished, has_ended, started
+from support.harness.command_line import run_in_shell
+from support.harness.processes import finished, has_ended, started
 
 pytestmark = pytest.mark.integration
 
 CONFTEST = """
 import pytest
 from support import process_guard
-from support.processes import started
+from support.harness.processes import started
 
 process_guard.GRACE_SECONDS = 0
 
@@ -28,7 +28,7 @@ def server():
 """
 HEAD = """
 import os, signal, subprocess, time, pytest
-from support.processes import started
+from support.harness.processes import started
 
 def leave_an_orphan():
     subprocess.run("sleep 1001 > /dev/null 2>&1 & echo $! >> pids", shell=True, start_new_session=True)
@@ -69,7 +69,16 @@ def _pytest(folder: Path, *options: str, **files: str) -> subprocess.CompletedPr
         (folder / f"{name}.py").write_text(HEAD + text)
     own = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     own |= {"PYTHONPATH": str(Path(__file__).parent), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    command = sys.executable, "-m", "pytest", "-p", "support.process_guard", "-p", "pytest_timeout", *options
+    command = (
+        sys.executable,
+        "-m",
+        "pytest",
+        "-p",
+        "support.harness.process_guard",
+        "-p",
+        "pytest_timeout",
+        *options,
+    )
     # In the usual place, it would take the time to delete the directories of earlier runs.
     done = finished([*command, f"--basetemp={folder / 'temporary'}"], cwd=folder, env=own)
     assert _noted(folder), done.stdout + done.stderr

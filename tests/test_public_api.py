@@ -10,6 +10,7 @@ from released.lister import facts
 from released.lister.imports import PUBLIC, public_names
 
 import ledgerfed
+from ledgerfed.compat.modules import today
 
 MARK = "Internal: it may change in any release."
 
@@ -42,7 +43,11 @@ def test_a_module_is_released_or_documented_or_else_marked_as_internal(package):
     public = {*PUBLIC, "ledgerfed.tasks"}
     for release in facts.releases():
         public |= {*facts.subjects(facts.read(facts.import_paths(release)), "import")}
-    wrong = [name for name, is_marked in modules(package).items() if is_marked == (name in public)]
+    moved = {today(name).rsplit(".", up)[0] for name in public for up in range(today(name).count("."))}
+    marks = modules(package).items()
+    wrong = [
+        name for name, is_marked in marks if (name in public if is_marked else name not in public | moved)
+    ]
     assert not wrong, f"end the docstring of each new module, or of its new package, with {MARK!r}"
 
 

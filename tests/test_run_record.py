@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.processes import finished
+from support.harness.processes import finished
 
 pytestmark = [pytest.mark.integration, pytest.mark.ci]
 TESTS = """
@@ -39,7 +39,7 @@ def run(folder, *options, **variables):
     """Return the exit code of pytest, which tests ran, and what it printed."""
     (folder / "test_few.py").write_text(TESTS)
     (folder / "ran").write_text("")
-    plugins = "-p", "xdist.plugin", "-p", "support.run_record", "--continue-from", "record"
+    plugins = "-p", "xdist.plugin", "-p", "support.harness.run_record", "--continue-from", "record"
     own = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     own |= {"PYTHONPATH": str(Path(__file__).parent), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     done = finished([sys.executable, "-m", "pytest", *plugins, *options], cwd=folder, env=own | variables)

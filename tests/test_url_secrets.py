@@ -9,20 +9,20 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.founding_settings import DECISIONS
-from support.keyed_endpoint import answering
-from support.node_processes import called
-from support.ports import reserved_port
+from support.chain.keyed_endpoint import answering
+from support.federations.founding_settings import DECISIONS
+from support.harness.node_processes import called
+from support.harness.ports import reserved_port
 
 from ledgerfed.cli.audit import _stamped
+from ledgerfed.data.tables.read import read_table
 from ledgerfed.errors import LedgerFedError, StoreError, shown_url, without_secrets
 from ledgerfed.files import write_whole
-from ledgerfed.forecasting import zero_shot as pretrained
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.store.chain_place import FILE, remember_chain
 from ledgerfed.store.database import Database
-from ledgerfed.tables.read import read_table
+from ledgerfed.tasks.forecast.model import zero_shot as pretrained
 
 KEY = "s3cretK3y"
 SHOWN = {

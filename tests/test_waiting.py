@@ -6,9 +6,9 @@ import sys
 from concurrent.futures import Future
 
 import pytest
-from support.node_processes import Running
-from support.processes import started
-from support.waiting import until
+from support.harness.node_processes import Running
+from support.harness.processes import started
+from support.harness.waiting import until
 
 
 def test_a_wait_returns_what_the_condition_gave() -> None:

@@ -26,13 +26,13 @@ sys.path[:] = [wheel, *sys.path, *packages]
 from pathlib import Path
 import ledgerfed, ledgerfed_api
 assert ledgerfed.simulate
-from ledgerfed.datasets.health import load_health_patients
-from ledgerfed.datasets.industry import load_industry
-from ledgerfed.datasets.transit import load_transit
+from ledgerfed.data.datasets.health import load_health_patients
+from ledgerfed.data.datasets.industry import load_industry
+from ledgerfed.data.datasets.transit import load_transit
 from ledgerfed.ledger.artifact import round_ledger
 for load in (load_health_patients, load_industry, load_transit, round_ledger):
     assert load()
-from ledgerfed.models import load_family
+from ledgerfed.tasks.forecast.families import load_family
 from ledgerfed.store import open_store
 assert load_family("arma").name == "arma"
 with open_store(Path(directory)):
@@ -106,7 +106,7 @@ def test_the_wheel_carries_every_file_of_the_packages_the_contract_and_the_migra
         "api/ledgerfed_api": "ledgerfed_api",
         "contracts": "ledgerfed/ledger/contracts",
         "migrations": "ledgerfed/store/migrations",
-        "studies": "ledgerfed/compat/shipped/studies",
+        "experiments": "ledgerfed/compat/shipped/experiments",
     }
     for source, home in homes.items():
         files = [path for path in (ROOT / source).rglob("*") if path.is_file() and path.suffix != ".pyc"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.runtime.health.concerns import (
+from ledgerfed.node.runtime.health.concerns import (
     CHAIN_AWAY,
     DISK_FULL,
     LINK_FAILS,
@@ -17,7 +17,7 @@ from ledgerfed.runtime.health.concerns import (
     Concern,
     concerns_in,
 )
-from ledgerfed.runtime.health.standing import LedgerSummary
+from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.store.reading import read_round
 from ledgerfed_api.view import Desk, View
 

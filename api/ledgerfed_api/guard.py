@@ -23,8 +23,8 @@ from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from ledgerfed.errors import LedgerFedError, StoreError
+from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import is_study
 from ledgerfed_api.access import (

@@ -25,9 +25,9 @@ from ledgerfed_api.problems import BusyError
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.exchange import Basis
-    from ledgerfed.forecasting.result import Forecast
+    from ledgerfed.data.regression import Basis
     from ledgerfed.tasks.forecast.member import Member
+    from ledgerfed.tasks.forecast.model.result import Forecast
 
 MOST_SERIES: Final = 200
 MOST_ROWS: Final = 20_000
@@ -53,7 +53,7 @@ class Asked:
     @classmethod
     def of(cls, query: Sequence[tuple[str, str]]) -> Asked:
         """Read a query's names and values; InvalidValueError: a value is not allowed."""
-        from ledgerfed.forecasting.predict import checked_levels
+        from ledgerfed.tasks.forecast.model.predict import checked_levels
 
         horizon, series = _single(query, "horizon"), _single(query, "series")
         levels = checked_levels(_level(text) for name, text in query if name == "level")
@@ -85,8 +85,8 @@ def forecasts_document(directory: Path, asked: Asked) -> dict[str, Any]:
         InvalidValueError: the request is beyond the limits, or no series can be forecast.
         BusyError: too many requests are waiting.
     """
-    from ledgerfed.forecasting.accuracy import newest_forecasts
     from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.accuracy import newest_forecasts
 
     if asked.is_plain:
         return _document(
@@ -98,9 +98,9 @@ def forecasts_document(directory: Path, asked: Asked) -> dict[str, Any]:
 
 def models_document(directory: Path, asked: Asked) -> dict[str, Any]:
     """Return under `series` the models behind `forecasts_document`; it raises what that does."""
-    from ledgerfed.forecasting.tried import as_document, tried
     from ledgerfed.tasks.forecast.kept_models import KeptModels, kept_models
     from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.tried import as_document, tried
 
     notes = asked.notes
     if not asked.is_plain:
@@ -116,8 +116,8 @@ def models_document(directory: Path, asked: Asked) -> dict[str, Any]:
 
 
 def _computed(directory: Path, asked: Asked) -> dict[str, Any]:
-    from ledgerfed.forecasting.accuracy import forecast_table, kept_manifest
     from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.accuracy import forecast_table, kept_manifest
 
     member = open_node(directory)
     data, (found, notes) = member.data, _made(member, asked)
@@ -129,7 +129,7 @@ def _computed(directory: Path, asked: Asked) -> dict[str, Any]:
 
 def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
     """Return new forecasts, and all notes."""
-    from ledgerfed.forecasting.accuracy import LEVELS
+    from ledgerfed.tasks.forecast.model.accuracy import LEVELS
 
     member.global_model()  # before a large table is read, say if there is none
     data, rows = member.data, member.read()
@@ -142,8 +142,8 @@ def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
 
 
 def _document(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int) -> dict[str, Any]:
-    from ledgerfed.forecasting.frame import TIME
-    from ledgerfed.series.frequency import Rule
+    from ledgerfed.data.series.frequency import Rule
+    from ledgerfed.tasks.forecast.model.frame import TIME
 
     if basis.rule is Rule.STEPS:
         table = table.assign(**{name: basis.frequency.ticks(table[name]) for name in (TIME, "cutoff")})

@@ -8,9 +8,9 @@ from __future__ import annotations
 from functools import lru_cache
 from pathlib import Path
 
-from ledgerfed.measures.round_metrics import standing
-from ledgerfed.runtime.storage.inputs import file_stamp
+from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.store.metrics import METRICS, StoredMetrics, read_metrics
+from ledgerfed.store.round_metrics import standing
 from ledgerfed_api.view import View
 
 

@@ -37,9 +37,9 @@ from ledgerfed_api.risk_schemas import (
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.risk.predict import Predictor
-    from ledgerfed.risk.since_entry import OwnLog
     from ledgerfed.tasks.risk.member import RiskMember
+    from ledgerfed.tasks.risk.model.predict import Predictor
+    from ledgerfed.tasks.risk.model.since_entry import OwnLog
 
 LEVEL: Final = 95.0
 OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "window"})
@@ -74,7 +74,7 @@ class OwnRisks:
         """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
         import pandas as pd
 
-        from ledgerfed.runtime.storage.encoding_work import work_in
+        from ledgerfed.node.runtime.storage.encoding_work import work_in
 
         with self._lock:
             now = self._present(number)
@@ -89,7 +89,7 @@ class OwnRisks:
 
     def _present(self, number: int | None) -> _Snapshot:
         """Return the snapshot of a round; those of the last model and of one chosen round are kept."""
-        from ledgerfed.runtime.storage.member_record import FILE
+        from ledgerfed.node.runtime.storage.member_record import FILE
         from ledgerfed.tasks.products import require_own_data
         from ledgerfed.tasks.risk.member import open_risk
 
@@ -114,7 +114,7 @@ class _Snapshot:
     @cached_property
     def predictor(self) -> tuple[Predictor, list[str]]:
         """The member's personal model; the shared one, with a note, if its outcomes cannot be read."""
-        from ledgerfed.risk.predict import Predictor
+        from ledgerfed.tasks.risk.model.predict import Predictor
 
         last, own, notes = self._last, None, []
         try:
@@ -130,7 +130,7 @@ class _Snapshot:
 
     def ranking_at(self, level: float) -> Ranking:
         """Return the risks of all units, with intervals of this level."""
-        from ledgerfed.runtime.storage.encoding_work import work_in
+        from ledgerfed.node.runtime.storage.encoding_work import work_in
         from ledgerfed.tasks.risk.cohort_files import own_tables
 
         member, (predictor, notes) = self._member, self.predictor
@@ -148,8 +148,8 @@ class _Snapshot:
     @cached_property
     def log(self) -> OwnLog | None:
         """The entries in the member's event log; None if it cannot be read."""
-        from ledgerfed.risk.since_entry import OwnLog
         from ledgerfed.tasks.risk.cohort_files import risk_data
+        from ledgerfed.tasks.risk.model.since_entry import OwnLog
 
         try:
             return OwnLog.of(self._member.basis, risk_data(self._member.data.source, {}), has_same_ids=True)
@@ -165,9 +165,9 @@ class _Snapshot:
 
 def _version(member: RiskMember) -> str:
     """Return what changes with the member's model, files or withdrawals; with a server, also with time."""
-    from ledgerfed.runtime.storage.inputs import file_stamp
-    from ledgerfed.runtime.storage.withdrawal_record import FILE as WITHDRAWALS
-    from ledgerfed.tables.read import files_of
+    from ledgerfed.data.tables.read import files_of
+    from ledgerfed.node.runtime.storage.inputs import file_stamp
+    from ledgerfed.node.runtime.storage.withdrawal_record import FILE as WITHDRAWALS
     from ledgerfed.tasks.risk.cohort_files import SERVER_SECONDS
 
     data, period = member.data, time.time() // SERVER_SECONDS
@@ -179,9 +179,9 @@ def _version(member: RiskMember) -> str:
 
 def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
-    from ledgerfed.modalities.outcomes import read_cases, read_outcomes
-    from ledgerfed.risk.one_table import joined, own_encoding, roles_of
+    from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
     from ledgerfed.tasks.risk.cohort_files import risk_data
+    from ledgerfed.tasks.risk.model.one_table import joined, own_encoding, roles_of
 
     source, basis = member.data.source, member.basis
     data, outcome = risk_data(source, {}), source.target or basis.outcome
@@ -232,7 +232,7 @@ def _frames(basis: RiskBasis, asked: RiskRequest) -> dict[str, pd.DataFrame]:
     """Return a caller's modalities as frames; InvalidValueError, TooLargeError: one may not be read."""
     import pandas as pd
 
-    from ledgerfed.risk.data import require_known
+    from ledgerfed.tasks.risk.model.data import require_known
 
     require_known(asked.modalities, basis.modalities)
     for encoding in basis.encodings:

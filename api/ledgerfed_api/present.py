@@ -19,14 +19,14 @@ from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.quorum import quorum_among
+from ledgerfed.protocol.replay.events import Genesis
+from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.task import CONSORTIUM, FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.replay.events import Genesis
-from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.store.records import ReputationRecord, RoundRecord, TrailRecord
 from ledgerfed_api import present_epochs as epochs
 from ledgerfed_api import schemas
@@ -255,7 +255,7 @@ def _regressor_names(config: FederationConfig) -> list[str]:
     """Return the names in a forecast's basis; another task's basis need not have any."""
     if config.task_name != FORECAST:
         return [f"column {k}" for k in range(config.width)]
-    from ledgerfed.exchange.basis import Basis
+    from ledgerfed.data.regression.basis import Basis
 
     return [*Basis.from_bytes(config.basis).names]
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.present import challenge_window
 from ledgerfed_api.schemas import Certificate, Signed

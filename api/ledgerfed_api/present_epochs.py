@@ -6,10 +6,10 @@ from typing import Literal
 
 from ledgerfed.protocol import change as protocol
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.epochs import Epoch
+from ledgerfed.protocol.replay.rounds import DisputeTrace
 from ledgerfed.protocol.transition import Fault
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.epochs import Epoch
-from ledgerfed.replay.rounds import DisputeTrace
 from ledgerfed_api import schemas
 from ledgerfed_api.view import View
 

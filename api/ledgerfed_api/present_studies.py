@@ -10,11 +10,11 @@ from datetime import UTC, datetime
 from urllib.parse import quote
 
 from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.node.runtime.studies.disclosing import disclosure_of
 from ledgerfed.protocol.charter import Answer, Stance
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import RISK
-from ledgerfed.runtime.studies.disclosing import disclosure_of
 from ledgerfed_api.pages.frame import has_forecasts
 from ledgerfed_api.schemas import Check
 from ledgerfed_api.study_directory import ListedStudy

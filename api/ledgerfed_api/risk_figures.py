@@ -6,12 +6,12 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Final
 
+from ledgerfed.audit.results.defence_notes import notes_on
+from ledgerfed.audit.results.defences import Defences
+from ledgerfed.audit.results.descent_progress import FitProgress
+from ledgerfed.audit.results.figures import ROUNDS, RiskFigures, RiskRound, risk_round
 from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
-from ledgerfed.measures.defence_notes import notes_on
-from ledgerfed.measures.defences import Defences
-from ledgerfed.measures.descent_progress import FitProgress
-from ledgerfed.measures.figures import ROUNDS, RiskFigures, RiskRound, risk_round
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, decode_model

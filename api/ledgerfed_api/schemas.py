@@ -11,8 +11,8 @@ from typing import Annotated, Any, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from ledgerfed.audit.conduct import Conduct
+from ledgerfed.audit.results.descent_progress import SumKind
 from ledgerfed.audit.sums import FaultKind
-from ledgerfed.measures.descent_progress import SumKind
 
 Hash = Annotated[str, Field(pattern="^0x[0-9a-f]{64}$", examples=["0x" + "5e" * 32])]
 Address = Annotated[str, Field(pattern="^0x[0-9a-f]{40}$", examples=["0x" + "5f" * 20])]

@@ -9,19 +9,19 @@ from contextlib import suppress
 
 from fastapi import Request
 
+from ledgerfed.audit.results.figures import ROUNDS
+from ledgerfed.audit.results.value import Results
 from ledgerfed.audit.scheme_results import model_results
 from ledgerfed.audit.study import Study
 from ledgerfed.errors import NotFoundError, StoreError
-from ledgerfed.measures.figures import ROUNDS
-from ledgerfed.measures.results import Results
-from ledgerfed.network.peers_note import read_note
+from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
+from ledgerfed.node.runtime.results import with_local_results
 from ledgerfed.protocol.model import decode_model
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.replay.words import namer
-from ledgerfed.runtime.health.standing import STOPPED_SECONDS
-from ledgerfed.runtime.results import with_local_results
 from ledgerfed.store.records import RoundRecord
+from ledgerfed.transport.peers_note import read_note
 from ledgerfed_api.access import is_at_home, key_scope, reads_released
 from ledgerfed_api.risk_figures import certified_rounds, figures_of, fitting_round
 from ledgerfed_api.view import View

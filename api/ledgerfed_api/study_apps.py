@@ -27,7 +27,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.membership.federation_file import FOUNDED
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.store.study_folders import study_folders
 from ledgerfed.store.workspace import DATABASE_FILE
 from ledgerfed_api.access import STUDY_PREFIX, may_read, route_path

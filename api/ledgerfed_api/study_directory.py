@@ -18,13 +18,13 @@ from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.node.runtime.health.concerns import Concern
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.studies.choosing import is_bare
+from ledgerfed.node.runtime.studies.condition import StudyState
+from ledgerfed.node.runtime.studies.overview import DAMAGED, StudySummary, study_overview
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.health.concerns import Concern
-from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.studies.choosing import is_bare
-from ledgerfed.runtime.studies.condition import StudyState
-from ledgerfed.runtime.studies.overview import DAMAGED, StudySummary, study_overview
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, is_at_home, is_guarded, reader_scope
 from ledgerfed_api.condition import study_concerns

@@ -10,18 +10,18 @@ from functools import lru_cache
 from sqlalchemy import Connection
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError, StoreError
+from ledgerfed.node.runtime.chain.watch import ChainSight
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.epochs import Epoch
+from ledgerfed.protocol.replay.events import Genesis
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import RISK, TaskId
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.epochs import Epoch
-from ledgerfed.replay.events import Genesis
-from ledgerfed.runtime.chain.watch import ChainSight
 from ledgerfed.store import BlobStore, Store
 from ledgerfed.store.chain_log import canonical_block, checkpoint, list_federations
 from ledgerfed.store.names import read_names

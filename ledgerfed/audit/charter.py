@@ -27,9 +27,8 @@ from ledgerfed.protocol.charter import Answer, Charter, SignedAnswer, Stance
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.sizes import founding_sizes
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.events import (
     EpochProposed,
     LedgerEvent,
     MemberRegistered,
@@ -37,6 +36,7 @@ from ledgerfed.replay.events import (
     OwnershipTransferred,
     QuorumSigned,
 )
+from ledgerfed.protocol.sizes import founding_sizes
 
 _DID: Final = {
     Stance.APPROVE: "approved",

@@ -14,9 +14,9 @@ from ledgerfed.audit.history import FederationHistory
 from ledgerfed.ledger.artifact import event_layouts, round_ledger
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.logs import LogLayout
 from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.logs import LogLayout
 
 
 def contract_code_hash(config: FederationConfig, contract: Contract = NEWEST_CONTRACT) -> bytes:

@@ -24,11 +24,11 @@ from ledgerfed.errors import RoundAbortedError, VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import TOTALS, GlobalModel
+from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
-from ledgerfed.replay.rounds import RoundTrace
 
 CHUNK = 50
 """Rounds per task of a process; a second process starts only for two tasks or more."""

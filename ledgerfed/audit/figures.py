@@ -24,8 +24,8 @@ from ledgerfed.audit.plot import (
     log_axis,
     plot_with_rows,
 )
+from ledgerfed.audit.results.value import Curve, Figure, ForestPlot, LineChart
 from ledgerfed.display.text import visible
-from ledgerfed.measures.results import Curve, Figure, ForestPlot, LineChart
 
 _COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f8a00", "#808080")
 _DASHES: Final = ("", "7 3", "2 2")

@@ -28,7 +28,7 @@ from ledgerfed.protocol.hashing import (
     require_range,
     to_hex,
 )
-from ledgerfed.replay.events import Certified, LedgerEvent, event_document, read_event
+from ledgerfed.protocol.replay.events import Certified, LedgerEvent, event_document, read_event
 
 NO_PROOFS = b"\xc0"
 """The empty list in RLP."""

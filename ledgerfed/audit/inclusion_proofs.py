@@ -17,8 +17,8 @@ from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.round_checks import same
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.hashing import keccak, to_hex, word
-from ledgerfed.replay.certificates import signatures_of
-from ledgerfed.replay.events import Certified, LedgerEvent
+from ledgerfed.protocol.replay.certificates import signatures_of
+from ledgerfed.protocol.replay.events import Certified, LedgerEvent
 
 # The position of the calldata in a signed transaction, by its type; legacy ones have no type (EIP-2718).
 _CALL = {None: 5, 1: 6, 2: 7, 3: 7, 4: 7, 0x7E: 7}

@@ -9,12 +9,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from ledgerfed.measures.network_credit import earned_nothing, last_claims
+from ledgerfed.audit.results.network_credit import earned_nothing, last_claims
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import Training
-from ledgerfed.replay.epochs import Epoch
+from ledgerfed.protocol.replay.epochs import Epoch
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ from ledgerfed.audit.network_members import NetworkMemberFigures
 from ledgerfed.audit.round_checks import RoundDocuments
 from ledgerfed.consensus import needed_shards
 from ledgerfed.consensus.history import held_openings
-from ledgerfed.measures.network_sizes import MemberSize, sizes_listed
+from ledgerfed.membership.size_notes import MemberSize, sizes_listed
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex

@@ -16,6 +16,8 @@ from ledgerfed.audit.claims import ranges
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.result_sections import result_sections
+from ledgerfed.audit.results.figures import NO_DEVICE
+from ledgerfed.audit.results.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.audit.risk_sections import (
     network_sections,
     predicted,
@@ -26,13 +28,11 @@ from ledgerfed.audit.risk_sections import (
 )
 from ledgerfed.audit.sums import reputation_words
 from ledgerfed.audit.task_words import words_of
-from ledgerfed.measures.figures import NO_DEVICE
-from ledgerfed.measures.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.score import ONE
-from ledgerfed.replay.words import namer
 
 
 def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.audit.results.privacy_loss import false_epsilon
 from ledgerfed.audit.task_words import words_of
-from ledgerfed.measures.privacy_loss import false_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.task import CONSORTIUM

@@ -5,7 +5,7 @@ predicate of our own. Whoever does not want to trust a signature can verify the 
 
 A member may sign it, in the form of https://github.com/secure-systems-lab/dsse. Such programs do not know the
 curve of node keys, so a member signs with its node's TLS key. The envelope's `keyid` is the pass of that key
-(`network.peer`): it proves which node key, and so which member on the ledger, the TLS key belongs to.
+(`transport.peer`): it proves which node key, and so which member on the ledger, the TLS key belongs to.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from typing import Any, Final
 
 from ledgerfed.audit.report import AuditReport, RoundSummary, Status
 from ledgerfed.errors import NotFoundError, VerificationError
-from ledgerfed.network.peer import PUBLIC_BYTES, pass_digest
-from ledgerfed.network.tls import TlsKey, require_signed
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.signature import recover_address
-from ledgerfed.replay.words import namer
+from ledgerfed.transport.peer import PUBLIC_BYTES, pass_digest
+from ledgerfed.transport.tls import TlsKey, require_signed
 
 STATEMENT: Final = "https://in-toto.io/Statement/v1"
 PREDICATE: Final = "urn:ledgerfed:audited-model:1"
@@ -39,7 +39,8 @@ def model_provenance(
 ) -> bytes:
     """Return the statement about the last certified round's model, as JSON; `names` are by registry index.
 
-    `weights` are the pieces of that model's exported file (`neural.export`), which is then a second subject.
+    `weights` are the pieces of that model's exported file (`network.clients.export`), which is then a second
+    subject.
     Raises:
         VerificationError: a step of the verification did not pass.
         NotFoundError: no round has been certified yet.

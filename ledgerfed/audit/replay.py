@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from ledgerfed.errors import VerificationError
-from ledgerfed.replay import FederationState, apply
-from ledgerfed.replay.events import Aborted, Certified, Disputed, LedgerEvent
-from ledgerfed.replay.rounds import RoundTrace
+from ledgerfed.protocol.replay import FederationState, apply
+from ledgerfed.protocol.replay.events import Aborted, Certified, Disputed, LedgerEvent
+from ledgerfed.protocol.replay.rounds import RoundTrace
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,9 @@ from ledgerfed.audit.claims import Checked, Claim, claim_lines, claims_of, in_ro
 from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.networks import NetworkFigures
 from ledgerfed.audit.personal_data import PersonalData, personal_data
+from ledgerfed.audit.results.defence_notes import by_index, notes_on
+from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
+from ledgerfed.audit.results.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.audit.risk_scores import RoundScores
 from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.study import Study
@@ -19,17 +22,14 @@ from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
-from ledgerfed.measures.defence_notes import by_index, notes_on
-from ledgerfed.measures.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
-from ledgerfed.measures.lighter_updates import ON_NODES, lighter_updates
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Drift, Manifest
 from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import CONSORTIUM
-from ledgerfed.replay.words import namer
 
 BY_HASHES = (
     "blocks are proved by their hashes; whether the chain has these blocks, an explorer of the chain or a "

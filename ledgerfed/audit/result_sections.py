@@ -10,9 +10,9 @@ from collections.abc import Callable
 from markupsafe import Markup
 
 from ledgerfed.audit.figures import svg_of
+from ledgerfed.audit.results.value import MOST_ROWS, NOT_FINISHED, Results
 from ledgerfed.audit.risk_sections import templates
 from ledgerfed.audit.study import SIZES
-from ledgerfed.measures.results import MOST_ROWS, NOT_FINISHED, Results
 
 
 def result_sections(results: Results, csv_link: Callable[[str], str] | None = None) -> Markup:

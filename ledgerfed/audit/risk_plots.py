@@ -19,10 +19,10 @@ from ledgerfed.audit.plot import (
     narrow_plot_with_rows,
     plot_with_captions,
 )
+from ledgerfed.audit.results.figures import RiskRound
+from ledgerfed.audit.results.odds_ratios import OddsRatio
+from ledgerfed.audit.results.reported import MemberGain, PooledValidation
 from ledgerfed.consensus.newton.decision import CONVERGED, CONVERGED_WITHOUT_RIDGE
-from ledgerfed.measures.figures import RiskRound
-from ledgerfed.measures.odds_ratios import OddsRatio
-from ledgerfed.measures.reported import MemberGain, PooledValidation
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 

@@ -22,14 +22,14 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.audit.results.newton_steps import Step
+from ledgerfed.audit.results.step_scores import step_scores
 from ledgerfed.consensus.authenticate import effective_leaves
 from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.newton.scoring import score_inputs
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.scores import counted_scores, weigh_scorers
 from ledgerfed.errors import VerificationError
-from ledgerfed.measures.newton_steps import Step
-from ledgerfed.measures.step_scores import step_scores
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.quorum import one_honest
@@ -38,7 +38,7 @@ from ledgerfed.protocol.score_inputs import ScoreInputs
 from ledgerfed.protocol.transition import Force
 
 TOLERANCE: Final = ONE >> 12
-"""16 units of Q16. Another BLAS may round to the next unit; `benchmarks/score_tolerance.py` measures it."""
+"""16 units of Q16. Another BLAS may round to the next unit; see `benchmarks/risk/score_tolerance.py`."""
 DISTURBANCE: Final = 2.0**-36
 """Relative; 2^17 times the rounding of one float64 operation."""
 DISTURBANCES: Final = 4

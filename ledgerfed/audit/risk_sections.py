@@ -13,11 +13,11 @@ from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
+from ledgerfed.audit.results.defence_notes import notes_on
+from ledgerfed.audit.results.figures import NOISY, UNREPORTED, RiskFigures, modality_use
 from ledgerfed.audit.sums import SumFigures, given_up_words, verified_words
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.display.text import on_page
-from ledgerfed.measures.defence_notes import notes_on
-from ledgerfed.measures.figures import NOISY, UNREPORTED, RiskFigures, modality_use
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.statement import ANSWERS

@@ -27,10 +27,10 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, decode_model
+from ledgerfed.protocol.replay.events import Certified, Disputed, LedgerEvent, Scored, Sealed
+from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.transition import Dispute, Force, Scores, Transition
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, rules_of
-from ledgerfed.replay.events import Certified, Disputed, LedgerEvent, Scored, Sealed
-from ledgerfed.replay.rounds import RoundTrace
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,16 +9,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import isnan, prod
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.audit.results.defence_notes import notes_on
+from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
+from ledgerfed.audit.results.odds_ratios import OddsRatio
+from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Table
 from ledgerfed.audit.risk_sections import predicted
-from ledgerfed.measures.defence_notes import notes_on
-from ledgerfed.measures.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
-from ledgerfed.measures.odds_ratios import OddsRatio
-from ledgerfed.measures.results import Estimate, ForestPlot, Grid, Results, Table
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.replay.words import Names
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.replay.words import Names
 
 if TYPE_CHECKING:
     from ledgerfed.audit.report import AuditReport

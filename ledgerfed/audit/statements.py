@@ -12,9 +12,9 @@ from ledgerfed.audit.replay import replay_events
 from ledgerfed.audit.round_checks import RoundDocuments, unfold
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.replay.events import Certified
+from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.statement import MemberStatement, bound_statement
-from ledgerfed.replay.events import Certified
-from ledgerfed.replay.rounds import RoundTrace
 
 
 @dataclass(frozen=True, slots=True)

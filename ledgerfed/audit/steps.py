@@ -20,6 +20,8 @@ from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_s
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.inclusion_proofs import check_places
 from ledgerfed.audit.replay import Replay, replay_events
+from ledgerfed.audit.results.descent_progress import agreement_of
+from ledgerfed.audit.results.privacy_loss import false_epsilon, given_epsilon
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores, check_scores
 from ledgerfed.audit.round_checks import (
     RoundDocuments,
@@ -43,20 +45,18 @@ from ledgerfed.consensus import scheme_of, shard_limit
 from ledgerfed.consensus.secure.verification import BoundError, RosterError, TotalError
 from ledgerfed.consensus.succession import Succession, require_succession
 from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
-from ledgerfed.measures.descent_progress import agreement_of
-from ledgerfed.measures.privacy_loss import false_epsilon, given_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.opened_sum import OpenedSum
+from ledgerfed.protocol.replay import FederationState, apply
+from ledgerfed.protocol.replay.certificates import contradiction, is_signed
+from ledgerfed.protocol.replay.epochs import Epoch
+from ledgerfed.protocol.replay.events import Certified, EpochOpened, Genesis, LedgerEvent
+from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.reputation import Reputation, reputation_tree
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import Contract, rules_of
-from ledgerfed.replay import FederationState, apply
-from ledgerfed.replay.certificates import contradiction, is_signed
-from ledgerfed.replay.epochs import Epoch
-from ledgerfed.replay.events import Certified, EpochOpened, Genesis, LedgerEvent
-from ledgerfed.replay.rounds import RoundTrace
 
 _REPLAY = 11
 _STEP_OF: Mapping[type[VerificationError], int] = {BoundError: 14, RosterError: 15, TotalError: 16}

@@ -13,19 +13,19 @@ from functools import lru_cache
 from itertools import zip_longest
 from typing import Final, Literal
 
+from ledgerfed.audit.results.study import Shown, shown_tables
+from ledgerfed.audit.results.study_csv import file_stems
+from ledgerfed.audit.results.study_release import released
+from ledgerfed.audit.results.study_tables import table_of
+from ledgerfed.audit.results.study_words import Row
+from ledgerfed.audit.results.value import RUNNING, Results
 from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
-from ledgerfed.measures.results import RUNNING, Results
-from ledgerfed.measures.study import Shown, shown_tables
-from ledgerfed.measures.study_csv import file_stems
-from ledgerfed.measures.study_release import released
-from ledgerfed.measures.study_tables import table_of
-from ledgerfed.measures.study_words import Row, release_in_words
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.analysis_plan import AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.replay.words import Names
 from ledgerfed.protocol.totals import COUNT, FLAG, FixedPlan, Progress, progress_of, sizes_of
-from ledgerfed.replay.words import Names
 
 State = Literal["running", "restarting", "halted", "finished"]
 TOTALS: Final = "totals"

@@ -6,18 +6,18 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass
 from typing import Any, Final, Literal
 
+from ledgerfed.audit.results.descent_progress import FitProgress, agreement_of
+from ledgerfed.audit.results.privacy_loss import false_epsilon
 from ledgerfed.consensus.newton.totals import is_totals
-from ledgerfed.measures.descent_progress import FitProgress, agreement_of
-from ledgerfed.measures.privacy_loss import false_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.noise_budget import LIMITS, Budget, budget_of
 from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.epochs import Epoch
 
 VERIFIED: Final = (
     "Updates are hidden, and only their sum is opened. Verified means proved to be bounded: a member that "

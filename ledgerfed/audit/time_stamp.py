@@ -17,7 +17,7 @@ from cryptography.x509 import Certificate, load_pem_x509_certificates
 from ledgerfed.audit.stamp_order import in_der_order
 from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError, without_secrets
 from ledgerfed.files import write_whole
-from ledgerfed.web_client import WEB_ERRORS, web_client
+from ledgerfed.transport.web_client import WEB_ERRORS, web_client
 
 try:
     from rfc3161_client import (

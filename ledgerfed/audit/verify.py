@@ -28,6 +28,8 @@ from ledgerfed.audit.report import (
     Status,
     StepResult,
 )
+from ledgerfed.audit.results.defences import Defences
+from ledgerfed.audit.results.figures import ROUNDS, RiskFigures, risk_round
 from ledgerfed.audit.steps import Case
 from ledgerfed.audit.study import Study
 from ledgerfed.audit.sums import SumFigures, sum_summary
@@ -35,17 +37,15 @@ from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.consensus import scheme_of
 from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
-from ledgerfed.measures.defences import Defences
-from ledgerfed.measures.figures import ROUNDS, RiskFigures, risk_round
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.replay.epochs import Epoch
+from ledgerfed.protocol.replay.events import Certified
+from ledgerfed.protocol.replay.rounds import DisputeTrace, RoundTrace
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.transition import Fault
-from ledgerfed.replay.epochs import Epoch
-from ledgerfed.replay.events import Certified
-from ledgerfed.replay.rounds import DisputeTrace, RoundTrace
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,10 +16,10 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit, say
 from ledgerfed.errors import InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import require_spared
+from ledgerfed.node.runtime.storage.directory import own_signer, require_founded, require_home
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
-from ledgerfed.runtime.storage.inputs import node_inputs
 
 _PAGES: Final = (".html", ".htm", ".pdf")
 _PROVENANCE: Final = ".intoto.json"
@@ -183,7 +183,7 @@ def _require_weights_file(weights: Path | None, of_round: int | None) -> None:
 
 def _write_weights(report: AuditReport, output: Path, of_round: int | None) -> int:
     """Write the weights that the replay has computed, and return their round."""
-    from ledgerfed.neural.export import write_safetensors
+    from ledgerfed.tasks.network.clients.export import write_safetensors
 
     if report.network is None:
         raise InvalidValueError("the bundle holds, but its federation trains no network; leave --weights out")
@@ -246,7 +246,7 @@ def _anchors_of(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
     """Read what is written down on the second chain about the federation of a history."""
     from ledgerfed.ledger.anchors import AnchorChain
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.replay.events import EpochOpened
+    from ledgerfed.protocol.replay.events import EpochOpened
 
     later = (e.config_hash for e in history.events if isinstance(e, EpochOpened))
     rules = [history.config, *(history.blobs[digest] for digest in later if digest in history.blobs)]
@@ -258,7 +258,7 @@ def _anchors_of(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
 
 def _require_ending(output: Path | None) -> None:
     """Raise InvalidValueError before any work for a report that is neither for people nor a table."""
-    from ledgerfed.tables.write import ENDINGS
+    from ledgerfed.data.tables.write import ENDINGS
 
     if output is not None and not output.name.lower().endswith((*_PAGES, *ENDINGS, _SIGNED)):
         raise InvalidValueError(
@@ -271,8 +271,8 @@ def _write_report(
 ) -> None:
     """Write what was found for people; or, if the archive holds, its events, or where the model is from."""
     from ledgerfed.audit.provenance import lineage, model_provenance
-    from ledgerfed.replay.words import event_columns, namer
-    from ledgerfed.tables.write import write_table
+    from ledgerfed.data.tables.write import write_table
+    from ledgerfed.protocol.replay.words import event_columns, namer
 
     if output.name.endswith(_LINEAGE):
         output.write_bytes(lineage(report, names))
@@ -290,7 +290,7 @@ def _exported(report: AuditReport) -> Iterator[bytes] | None:
     """Return the pieces of the file that an export writes of a network; None for another task."""
     if (found := report.weights) is None:
         return None
-    from ledgerfed.neural.export import safetensors_pieces
+    from ledgerfed.tasks.network.clients.export import safetensors_pieces
 
     return safetensors_pieces(found.basis, found.model, found.read, round_number=found.round)
 
@@ -324,10 +324,10 @@ def audit_export(
     from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.audit.claims import claim_lines, claims_before_verifying
     from ledgerfed.audit.personal_data import personal_data
+    from ledgerfed.node.runtime.storage.audit_export import read_held
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.document import plain
-    from ledgerfed.replay.events import Certified
-    from ledgerfed.runtime.storage.audit_export import read_held
+    from ledgerfed.protocol.replay.events import Certified
 
     if output is not None:
         require_spared([*node_inputs(directory), *(earlier or ())], [output, _stamp_of(output, time_stamp)])
@@ -381,7 +381,7 @@ def audit_report(
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """
-    from ledgerfed.runtime.storage.audit_export import read_held
+    from ledgerfed.node.runtime.storage.audit_export import read_held
     from ledgerfed.store.names import read_names
 
     bundle = Path(f"{output}.zip")
@@ -398,7 +398,7 @@ def audit_report(
     _write_report(report, lambda: history, output, read_names(directory))
     if public_key is not None:
         from ledgerfed.audit.provenance import signed
-        from ledgerfed.network.tls import TlsKey
+        from ledgerfed.transport.tls import TlsKey
 
         key = TlsKey(own_signer(directory))
         output.write_bytes(signed(output.read_bytes(), key))
@@ -445,7 +445,7 @@ def audit_move(
 
     Example: ledgerfed audit move --dir ledgerfed-node -o /mnt/archive/rounds-1.zip
     """
-    from ledgerfed.runtime.storage.moving_rounds import move_old_rounds
+    from ledgerfed.node.runtime.storage.moving_rounds import move_old_rounds
 
     done = move_old_rounds(
         directory,
@@ -462,8 +462,8 @@ def audit_move(
 
 def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -> bytes:
     """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
-    from ledgerfed.runtime.storage.audit_export import read_stored
-    from ledgerfed.runtime.storage.workspace import connect
+    from ledgerfed.node.runtime.storage.audit_export import read_stored
+    from ledgerfed.node.runtime.storage.workspace import connect
     from ledgerfed.store.names import read_names
 
     history, _ = read_stored(connect(url, file), store, file)

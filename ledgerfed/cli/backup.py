@@ -14,8 +14,8 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.passphrase import VARIABLE, WAYS, passphrase_for
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, remembered, require_home
-from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.storage.directory import JOINED, founded, own_signer, remembered, require_home
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 
 AFTER_RESTORE: Final = (
     "no value may enter two hidden sums, and a backup does not know what was sent after it. So a restored "
@@ -54,7 +54,7 @@ def backup(
 
     Example: ledgerfed backup north.backup
     """
-    from ledgerfed.runtime.storage.backup import kinds, write_backup
+    from ledgerfed.node.runtime.storage.backup import kinds, write_backup
     from ledgerfed.store.study_folders import consortium_home
 
     directory = consortium_home(directory)
@@ -101,7 +101,7 @@ def restore(
     Example: ledgerfed restore north.backup --dir ledgerfed-node
     """
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.storage.backup import DECISIONS, unpack_backup
+    from ledgerfed.node.runtime.storage.backup import DECISIONS, unpack_backup
 
     def passphrase() -> str:
         found = passphrase_for(backup, passphrase_file, is_new=False)
@@ -122,7 +122,7 @@ def restore(
 
 
 def _restored(home: Path, address: str, names: list[str], decisions: Path | None) -> Iterator[str]:
-    from ledgerfed.runtime.storage.backup import CHAIN, kinds
+    from ledgerfed.node.runtime.storage.backup import CHAIN, kinds
 
     yield f"brought back to {home}: {', '.join(kinds(names))}"
     yield f"the key is that of {address}; stop the old node first if it still runs"
@@ -171,8 +171,8 @@ def _note_on_sums(directory: Path) -> str | None:
 
 def _about_studies(home: Path) -> Iterator[str]:
     """Yield which files of studies are not on this machine, and what becomes of later studies."""
+    from ledgerfed.node.runtime.storage.task_files import task_name_in
     from ledgerfed.protocol.task import CONSORTIUM
-    from ledgerfed.runtime.storage.task_files import task_name_in
     from ledgerfed.store.study_folders import study_folders
 
     folders = study_folders(home)

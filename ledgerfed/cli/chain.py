@@ -15,7 +15,7 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from ledgerfed.runtime.chain.validator_files import ChainFiles
+    from ledgerfed.node.runtime.chain.validator_files import ChainFiles
 
 chain_app = typer.Typer(no_args_is_help=True, help="Set up, test or move the federation's chain.")
 Folder = Annotated[Path, typer.Option("--output", "-o", help="The validator's folder.", file_okay=False)]
@@ -37,8 +37,8 @@ def key(
     Example: ledgerfed chain key 192.0.2.7
     """
     from ledgerfed.membership.besu import Place
-    from ledgerfed.runtime.chain.validator_files import own_validator
-    from ledgerfed.runtime.storage.directory import own_signer
+    from ledgerfed.node.runtime.chain.validator_files import own_validator
+    from ledgerfed.node.runtime.storage.directory import own_signer
 
     place = Place.from_text(address)
     line = own_validator(folder, own_signer(directory).address, place).to_text()
@@ -75,9 +75,9 @@ def init(
     Example: ledgerfed chain init $(cat lines)
     """
     from ledgerfed.membership import besu
+    from ledgerfed.node.runtime.chain.validator_files import own_image, write_chain_files
     from ledgerfed.protocol.hashing import keccak, to_hex
     from ledgerfed.protocol.quorum import faults_among
-    from ledgerfed.runtime.chain.validator_files import own_image, write_chain_files
 
     validators, others = ([*map(besu.Validator.from_text, texts)] for texts in (lines, later or ()))
     chain_id, image = chain_id or besu.own_chain_id(validators), own_image(folder) if image is None else image
@@ -114,7 +114,7 @@ def init(
 
 def _changes(written: ChainFiles, *, is_usual_genesis: bool) -> Iterator[str]:
     """Yield what became of the files that were there."""
-    from ledgerfed.runtime.chain.validator_files import NEW
+    from ledgerfed.node.runtime.chain.validator_files import NEW
 
     for name in written.edited:
         yield f"kept {name}, which you have edited; nothing in {name}{NEW} applies until you copy it over"
@@ -140,7 +140,7 @@ def check(
     from ledgerfed.ledger.endpoint import endpoints, require_endpoint
     from ledgerfed.ledger.fitness import Grade, findings
     from ledgerfed.ledger.rpc import JsonRpc
-    from ledgerfed.runtime.founding import trial_payload
+    from ledgerfed.node.runtime.founding import trial_payload
 
     chains, payload = [*map(JsonRpc, endpoints(require_endpoint(url)))], trial_payload(members)
     found = [(chain.shown, one) for chain in chains for one in findings(chain, payload)]

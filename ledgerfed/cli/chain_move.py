@@ -45,8 +45,8 @@ def move(
 
     Example: ledgerfed chain move south --at south.example.org:9100
     """
-    from ledgerfed.runtime.chain.move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
-    from ledgerfed.runtime.members.governance import unless_running
+    from ledgerfed.node.runtime.chain.move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
+    from ledgerfed.node.runtime.members.governance import unless_running
     from ledgerfed.store.study_folders import consortium_home
 
     cast = vote_for_host(directory, name, listen, at=at, without=without or ())

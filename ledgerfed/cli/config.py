@@ -14,19 +14,19 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.options import Scope
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.storage.directory import founded
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.ledger.transactions import MinedTransaction
     from ledgerfed.membership.federation_file import FederationFile
+    from ledgerfed.node.runtime.members.governance import Announcement, ChangeOutcome
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.runtime.members.governance import Announcement, ChangeOutcome
 
 config_app = typer.Typer(
     no_args_is_help=True,
@@ -49,8 +49,8 @@ def config_show(
 
     Example: ledgerfed config show
     """
+    from ledgerfed.membership.declared_sizes import sizes_in_words
     from ledgerfed.membership.network_sizes import sizes_in_force
-    from ledgerfed.membership.stakes import sizes_in_words
 
     stands = founded(directory)
     if stands is not None:
@@ -71,8 +71,8 @@ def config_show(
 def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
     """Return the configuration that a founder's settings give, and what stands before the founding."""
     from ledgerfed.membership.settings_file import read_founder
-    from ledgerfed.runtime.chain.access import block_seconds_in
-    from ledgerfed.runtime.task import task_named
+    from ledgerfed.node.runtime.chain.access import block_seconds_in
+    from ledgerfed.node.runtime.task import task_named
 
     founder = read_founder(file)
     task = task_named(founder.task_name)
@@ -115,7 +115,7 @@ def config_propose(
     """
     from ledgerfed.membership.network_sizes import named_sizes
     from ledgerfed.membership.vector_plan import NetworkPlan
-    from ledgerfed.runtime.members.governance import propose_file, propose_plan
+    from ledgerfed.node.runtime.members.governance import propose_file, propose_plan
 
     plan = NetworkPlan.written(given)
     sizes = named_sizes(size or ())
@@ -140,7 +140,7 @@ def announce(
     command: str = "up",
 ) -> None:
     """Propose the epoch of the federation file at `path`, and say how members give it to their `command`."""
-    from ledgerfed.runtime.members.governance import announced
+    from ledgerfed.node.runtime.members.governance import announced
 
     document, said = _of_announcement(announced(after, ledger, signer))
     remedy = f"give {path} to every member, who runs: ledgerfed {command} --next {path}"
@@ -193,7 +193,7 @@ def owner_replace(
 
     Example: ledgerfed owner replace south
     """
-    from ledgerfed.runtime.members.governance import replace_owner
+    from ledgerfed.node.runtime.members.governance import replace_owner
 
     tell_moved(replace_owner(directory, name, rpc), as_json=as_json)
 
@@ -212,7 +212,7 @@ def owner_renounce(
 
     Example: ledgerfed owner renounce
     """
-    from ledgerfed.runtime.members.governance import renounce_ownership
+    from ledgerfed.node.runtime.members.governance import renounce_ownership
 
     moved = renounce_ownership(directory, rpc)
     if moved.offer is None:
@@ -241,7 +241,7 @@ def owner_propose(
 
     Example: ledgerfed owner propose 0x…
     """
-    from ledgerfed.runtime.members.owner import owned
+    from ledgerfed.node.runtime.members.owner import owned
 
     named = from_hex("the successor", successor.lower(), 20)
     with owned(directory, rpc) as (_, ledger, signer):
@@ -258,7 +258,7 @@ def owner_accept(
 
     Example: ledgerfed owner accept --dir south
     """
-    from ledgerfed.runtime.members.owner import owned
+    from ledgerfed.node.runtime.members.owner import owned
 
     with owned(directory, rpc) as (_, ledger, signer):
         tell_owner(ledger, ledger.accept_ownership(signer), as_json=as_json)
@@ -346,8 +346,8 @@ def _of_vectors(config: FederationConfig) -> Iterator[str]:
 
 
 def _of_forecasts(config: FederationConfig, members: str) -> list[str]:
-    from ledgerfed.exchange.basis import VARIATION, Basis
-    from ledgerfed.exchange.observed import observed_in
+    from ledgerfed.data.regression.basis import VARIATION, Basis
+    from ledgerfed.data.regression.observed import observed_in
     from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD
 
     basis = Basis.from_bytes(config.basis)

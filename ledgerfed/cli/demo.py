@@ -16,16 +16,16 @@ from ledgerfed.cli.demo_text import OPEN_UPDATES, next_steps, proof, readers, re
 from ledgerfed.cli.demo_workspace import COX, OWN, PICTURE, RISK, STATISTICS, claim
 from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError, VerificationError
-from ledgerfed.runtime.storage.directory import SEED_FILE, founded
-from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.node.runtime.storage.directory import SEED_FILE, founded
+from ledgerfed.node.simulation.progress import progress_bar
 
 if TYPE_CHECKING:
     from ledgerfed.audit.report import AuditReport
-    from ledgerfed.evaluation.demo import DemoScenario, Errors
-    from ledgerfed.forecasting.result import Forecast
-    from ledgerfed.node import Progress
+    from ledgerfed.cli.evaluation.demo import DemoScenario, Errors
+    from ledgerfed.node.rounds import Progress
+    from ledgerfed.node.simulation.federation import SimulatedFederation
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.simulation.federation import SimulatedFederation
+    from ledgerfed.tasks.forecast.model.result import Forecast
     from ledgerfed.tasks.forecast.simulation.nodes import Member
 
 __all__ = ["OWN", "PICTURE", "SEED_FILE", "STEPS", "demo"]
@@ -80,7 +80,7 @@ def demo(
 
     Example: ledgerfed demo --seed 7 --workspace demo-7  # Other Byzantine members, in a workspace of its own
     """
-    from ledgerfed.evaluation.demo import find_scenario
+    from ledgerfed.cli.evaluation.demo import find_scenario
 
     tasks = _tasks(task, {"--rounds": rounds, "--rpc": rpc, "--scenario": scenario})
     chosen = find_scenario(SCENARIO if scenario is None else scenario)
@@ -131,13 +131,13 @@ def _forecast_part(
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
     from ledgerfed.cli.demo_showcase import showcase
-    from ledgerfed.evaluation.demo import demo_members, errors_of_nodes, mean_errors, next_rows
+    from ledgerfed.cli.evaluation.demo import demo_members, errors_of_nodes, mean_errors, next_rows
     from ledgerfed.ledger.rpc import JsonRpc
-    from ledgerfed.observer import Finality, observe
-    from ledgerfed.runtime.chain.devnet import own_chain
-    from ledgerfed.runtime.storage.audit_export import gas_by_round, read_history
-    from ledgerfed.runtime.storage.showcase import write_showcase
+    from ledgerfed.node.runtime.chain.devnet import own_chain
+    from ledgerfed.node.runtime.storage.audit_export import gas_by_round, read_history
+    from ledgerfed.node.runtime.storage.showcase import write_showcase
     from ledgerfed.store import open_store
+    from ledgerfed.store.indexer import Finality, observe
     from ledgerfed.tasks.forecast.learner import first_fit
     from ledgerfed.tasks.forecast.simulation.plots import draw
 
@@ -189,7 +189,7 @@ def _federation(
     directory: Path, url: str, members: Sequence[Member], rounds: int, scenario: DemoScenario
 ) -> Iterator[SimulatedFederation]:
     """Yield the federation after its rounds, shown as they happen."""
-    from ledgerfed.evaluation.demo import demo_config
+    from ledgerfed.cli.evaluation.demo import demo_config
     from ledgerfed.tasks.forecast.simulation.nodes import simulated_nodes
 
     names = [member.panel.name for member in members]
@@ -234,7 +234,7 @@ def _details(
     document: dict[str, Any], errors: Errors, report: AuditReport, scenario: DemoScenario
 ) -> Iterator[str]:
     """Yield the rounds with their gas, every node's errors and reputation, and each step of the proof."""
-    from ledgerfed.evaluation.demo import AHEAD
+    from ledgerfed.cli.evaluation.demo import AHEAD
 
     models = "alone", "together"
 
@@ -272,7 +272,7 @@ def _lines(
 ) -> Iterator[str]:
     """Yield who was rejected, the forecasts and their errors, who could read what, and the audit."""
     from ledgerfed.cli.demo_showcase import TITLES
-    from ledgerfed.evaluation.demo import AHEAD
+    from ledgerfed.cli.evaluation.demo import AHEAD
 
     yield ""
     yield f"== Forecasting: {TITLES[scenario.name]} =="

@@ -14,8 +14,7 @@ from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import risk_text
 from ledgerfed.cli.demo_text import OPEN_UPDATES, proof, readers, refusals
 from ledgerfed.cli.demo_workspace import RISK_REPORT, discard
-from ledgerfed.datasets.liver import HORIZON
-from ledgerfed.evaluation.risk_demo import (
+from ledgerfed.cli.evaluation.risk_demo import (
     FLIPPER,
     WITHOUT_LABS,
     RiskDemo,
@@ -23,9 +22,10 @@ from ledgerfed.evaluation.risk_demo import (
     mean_measures,
     train_clinics,
 )
-from ledgerfed.runtime.storage.audit_export import read_directory
-from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.storage.showcase import Showcase, write_showcase
+from ledgerfed.data.datasets.liver import HORIZON
+from ledgerfed.node.runtime.storage.audit_export import read_directory
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.showcase import Showcase, write_showcase
 
 if TYPE_CHECKING:
     import pandas as pd

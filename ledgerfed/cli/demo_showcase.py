@@ -11,10 +11,10 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.evaluation.demo import DemoScenario
-from ledgerfed.forecasting.result import Forecast
-from ledgerfed.runtime.storage.showcase import Showcase, ShownForecast
-from ledgerfed.series import Panel
+from ledgerfed.cli.evaluation.demo import DemoScenario
+from ledgerfed.data.series import Panel
+from ledgerfed.node.runtime.storage.showcase import Showcase, ShownForecast
+from ledgerfed.tasks.forecast.model.result import Forecast
 from ledgerfed.tasks.forecast.simulation.nodes import Member
 
 TITLES: Final = {

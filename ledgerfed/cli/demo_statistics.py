@@ -9,16 +9,16 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.audit.bundle import write_bundle
+from ledgerfed.audit.results.value import Results
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli.demo_text import SECURE_AGGREGATION, proof, readers
 from ledgerfed.cli.demo_workspace import COX, discard
+from ledgerfed.cli.evaluation.statistics_demo import CLINICS, fit_cox
 from ledgerfed.cli.output import say
-from ledgerfed.evaluation.statistics_demo import CLINICS, fit_cox
-from ledgerfed.measures.results import Results
-from ledgerfed.runtime.storage.audit_export import read_directory
-from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.storage.showcase import SHOWCASE, Showcase, write_showcase
+from ledgerfed.node.runtime.storage.audit_export import read_directory
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.showcase import SHOWCASE, Showcase, write_showcase
 
 BUNDLE: Final = Path("bundles", "cox.zip")
 TITLE: Final = "Transplant-free survival in liver disease"

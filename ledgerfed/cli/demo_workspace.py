@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.runtime.storage.directory import EARLIER, SEED_FILE
-from ledgerfed.runtime.storage.showcase import SHOWCASE
+from ledgerfed.node.runtime.storage.directory import EARLIER, SEED_FILE
+from ledgerfed.node.runtime.storage.showcase import SHOWCASE
 
 PICTURE: Final = "forecasts.png"
 RISK: Final = "risk"

@@ -16,10 +16,10 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.node.simulation.progress import progress_bar
 
 if TYPE_CHECKING:
-    from ledgerfed.evaluation.tables import Case
+    from ledgerfed.cli.evaluation.tables import Case
 
 DEFAULT_EVALUATION = Path("ledgerfed-evaluation")
 FILES = ("results.json", "results.csv", "errors.png")
@@ -55,12 +55,12 @@ def evaluate(
     Example: ledgerfed evaluate --attacks --quick  # A short run with Byzantine members
     """
     if attacks:
-        from ledgerfed.evaluation.attacks.report import evaluate_attacks, report_lines
+        from ledgerfed.cli.evaluation.attacks.report import evaluate_attacks, report_lines
 
         found = evaluate_attacks(data, directory, workers, quick=quick, fresh=fresh)
         emit(found, as_json=as_json, lines=report_lines(found))
         return
-    from ledgerfed.evaluation.tables import RISK, find_cases
+    from ledgerfed.cli.evaluation.tables import RISK, find_cases
 
     risk = data in ("all", RISK)
     show(
@@ -81,12 +81,12 @@ def run_cases(
     """Evaluate the cases, write FILES without writing over `spare`, and return the document of `--json`."""
     from importlib.metadata import version
 
-    from ledgerfed.evaluation.check import output_folder
-    from ledgerfed.evaluation.evaluate import plan
-    from ledgerfed.evaluation.pieces import compute, forget
-    from ledgerfed.evaluation.ratios import beside_all, draw
-    from ledgerfed.evaluation.rows import as_csv, methods, rows
-    from ledgerfed.forecasting.plugins import model_files
+    from ledgerfed.cli.evaluation.check import output_folder
+    from ledgerfed.cli.evaluation.evaluate import plan
+    from ledgerfed.cli.evaluation.pieces import compute, forget
+    from ledgerfed.cli.evaluation.ratios import beside_all, draw
+    from ledgerfed.cli.evaluation.rows import as_csv, methods, rows
+    from ledgerfed.tasks.forecast.model.plugins import model_files
 
     require_spared(model_files(), [directory / name for name in FILES])
     work = plan(cases, quick=quick, baselines=bool(cases) and _has_baselines(), risk=risk)
@@ -115,8 +115,8 @@ def run_cases(
 
 def show(document: Mapping[str, Any], *, as_json: bool) -> None:
     """Print what `run_cases` returned, as tables or as JSON."""
-    from ledgerfed.evaluation.four_measures import LEGEND, table
-    from ledgerfed.evaluation.ratios import tables
+    from ledgerfed.cli.evaluation.four_measures import LEGEND, table
+    from ledgerfed.cli.evaluation.ratios import tables
 
     rivals = [*tables(document["series"]), ""] if document["series"] else []
     wrote = f"wrote {' and '.join([document['results'], *document['plots']])}"

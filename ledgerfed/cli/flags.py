@@ -1,4 +1,4 @@
-"""Gives a command a flag for each keyword that its `**given` names (`commands.signature`).
+"""Gives a command a flag for each keyword that its `**given` names (`sdk.signature`).
 
 Internal: it may change in any release.
 """
@@ -15,9 +15,9 @@ import typer
 from typer.core import TyperCommand
 from typer.main import get_command
 
-from ledgerfed.commands.signature import Option, declared, keyword_of, parameters_of, plug_in_settings
-from ledgerfed.commands.task_options import of_plug_in
 from ledgerfed.options import Scope, with_parameters
+from ledgerfed.sdk.signature import Option, declared, keyword_of, parameters_of, plug_in_settings
+from ledgerfed.sdk.task_options import of_plug_in
 
 Command = Callable[..., None]
 FIRST_OF_CLIENT: Final = "client python time_limit options config public"

@@ -14,12 +14,12 @@ from ledgerfed.cli.output import aligned, emit, shortened
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.files import require_spared
 from ledgerfed.limits import checked_horizon
-from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.forecasting.accuracy import Joining
+    from ledgerfed.tasks.forecast.model.accuracy import Joining
 
 
 def forecast(
@@ -56,14 +56,14 @@ def forecast(
 
     Example: ledgerfed forecast --study visits -o forecasts.csv  # One study of a consortium, into a file
     """
-    from ledgerfed.forecasting.frame import TIME, for_people, forecast_columns
-    from ledgerfed.forecasting.network import TRANSFORMER
-    from ledgerfed.forecasting.plugins import added_models
-    from ledgerfed.forecasting.tried import weight_of
+    from ledgerfed.data.tables.read import files_of, written_like
+    from ledgerfed.data.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
     from ledgerfed.membership.modality_tables import named_places, resolved_places
-    from ledgerfed.tables.read import files_of, written_like
-    from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
     from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.frame import TIME, for_people, forecast_columns
+    from ledgerfed.tasks.forecast.model.network import TRANSFORMER
+    from ledgerfed.tasks.forecast.model.plugins import added_models
+    from ledgerfed.tasks.forecast.model.tried import weight_of
 
     steps = None if horizon is None else checked_horizon(horizon)
     places = resolved_places(named_places(modality))
@@ -129,9 +129,9 @@ def accuracy(
 
     Example: ledgerfed accuracy --dir ledgerfed-node
     """
-    from ledgerfed.forecasting.accuracy import accuracy as errors_of
-    from ledgerfed.forecasting.accuracy import gain_from_joining
     from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.accuracy import accuracy as errors_of
+    from ledgerfed.tasks.forecast.model.accuracy import gain_from_joining
 
     rows = open_node(directory).rows(series)
     found, joining = errors_of(directory, rows), gain_from_joining(directory, rows)
@@ -140,7 +140,7 @@ def accuracy(
 
 
 def _in_words(found: pd.DataFrame, joining: Joining | None) -> Iterator[str]:
-    from ledgerfed.forecasting.accuracy import (
+    from ledgerfed.tasks.forecast.model.accuracy import (
         ALONE,
         ENOUGH,
         LEVELS,
@@ -149,7 +149,7 @@ def _in_words(found: pd.DataFrame, joining: Joining | None) -> Iterator[str]:
         errors_together,
         over_all_series,
     )
-    from ledgerfed.forecasting.frame import MODEL, SERIES
+    from ledgerfed.tasks.forecast.model.frame import MODEL, SERIES
 
     if joining is None:
         yield "no forecast has met its truth yet: the table has no rows after those that were forecast from"

@@ -14,8 +14,8 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from ledgerfed.cli.examples import Example, description_in, examples_in
-from ledgerfed.commands.signature import OF_SEVERAL
-from ledgerfed.commands.task_options import HEADINGS
+from ledgerfed.sdk.signature import OF_SEVERAL
+from ledgerfed.sdk.task_options import HEADINGS
 
 SECTIONS: Final = {
     "Try it": ("demo", "simulate", "compare", "evaluate"),

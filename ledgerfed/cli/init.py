@@ -10,8 +10,8 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import FIRST_OF_CLIENT, FIRST_OF_PLAN, with_flags
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ColumnKeywords, OfInit, ReadingKeywords
 from ledgerfed.released import keep_released
+from ledgerfed.sdk.keywords import ColumnKeywords, OfInit, ReadingKeywords
 
 
 @with_flags(
@@ -67,7 +67,7 @@ def init(
 
     Example: ledgerfed init --client client.py:make_client --option data=north.csv  # Your own neural network
     """
-    from ledgerfed.commands.init import write_settings_of
+    from ledgerfed.sdk.init import write_settings_of
 
     file = given["file"]
     written = write_settings_of(table, given, TerminalReporter(as_json=False))

@@ -42,11 +42,11 @@ def invite(
     # As a partner, invite a member that has lost its key
     """
     from ledgerfed.membership.invitees import GuestBook
-    from ledgerfed.pins import split_pin
+    from ledgerfed.node.runtime.members.inviting import invite_partners
+    from ledgerfed.node.runtime.members.leaving import studies_of
+    from ledgerfed.node.runtime.storage.task_files import task_name_in
     from ledgerfed.protocol.task import STATISTICS
-    from ledgerfed.runtime.members.inviting import invite_partners
-    from ledgerfed.runtime.members.leaving import studies_of
-    from ledgerfed.runtime.storage.task_files import task_name_in
+    from ledgerfed.transport.pins import split_pin
 
     invitations = invite_partners(
         directory, file, names, again=again, new_key=new_key, door=door, one_port=one_port

@@ -10,9 +10,9 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import FIRST_OF_CLIENT, with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.released import keep_released
+from ledgerfed.sdk.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
 
 
 @with_flags(
@@ -49,7 +49,7 @@ def join(
     Example: ledgerfed join lf1.… --client client.py:make_client --option data=south.csv
     # One that trains a neural network
     """
-    from ledgerfed.commands.node import invites_to_consortium, node_to_join
+    from ledgerfed.sdk.node import invites_to_consortium, node_to_join
 
     place = data if table is None else table
     is_named_twice = data is not None and table is not None

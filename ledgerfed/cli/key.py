@@ -10,8 +10,8 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.runtime.storage.directory import founded, own_signer
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
-from ledgerfed.runtime.storage.directory import founded, own_signer
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
@@ -38,7 +38,7 @@ def show(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: optio
 
     Example: ledgerfed key show --dir ledgerfed-node
     """
-    from ledgerfed.network.tls import TlsKey
+    from ledgerfed.transport.tls import TlsKey
 
     signer = own_signer(directory)
     address, tls = "0x" + signer.address.hex(), "0x" + TlsKey(signer).vouched.hex()
@@ -72,7 +72,7 @@ def reader(
     from ledgerfed_api.reader_scopes import chosen_scope
     from ledgerfed_api.readers import ROOT_ONLY, admit, dismiss
 
-    from ledgerfed.runtime.storage.member_record import remembered
+    from ledgerfed.node.runtime.storage.member_record import remembered
     from ledgerfed.store.study_folders import consortium_home
 
     if founded(directory) is None:

@@ -13,7 +13,7 @@ from ledgerfed.cli.config import tell_moved
 from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 
 
 def approve(
@@ -39,7 +39,7 @@ def approve(
     from ledgerfed.membership.ballot_box import in_words
     from ledgerfed.membership.invitation import fingerprint
     from ledgerfed.membership.invitees import GuestBook
-    from ledgerfed.runtime.members.admission import approve_partners
+    from ledgerfed.node.runtime.members.admission import approve_partners
 
     compare = (lambda *_: None) if yes or key else _compare
     votes = approve_partners(directory, file, names or [], compare, _tell_waiting, key=key, tell=say)
@@ -79,7 +79,7 @@ def remove(
 
     Example: ledgerfed remove south
     """
-    from ledgerfed.runtime.members.governance import remove_member
+    from ledgerfed.node.runtime.members.governance import remove_member
 
     require_spared(node_inputs(directory), [output])
     tell_moved(remove_member(directory, name, rpc, output, halt=halt), as_json=as_json)
@@ -99,7 +99,7 @@ def motions(
     Example: ledgerfed motions
     """
     from ledgerfed.membership.ballot_box import in_words
-    from ledgerfed.runtime.members.governance import list_motions, withdraw_vote
+    from ledgerfed.node.runtime.members.governance import list_motions, withdraw_vote
 
     if withdraw is not None:
         say(f"withdrew the vote to {withdraw_vote(directory, withdraw)}; your node tells the others")

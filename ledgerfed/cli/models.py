@@ -22,7 +22,7 @@ from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
 
 if TYPE_CHECKING:
-    from ledgerfed.forecasting.tried import Tried
+    from ledgerfed.tasks.forecast.model.tried import Tried
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +140,7 @@ def models(
     node = directory or here or options.DEFAULT_NODE
     if export is not None:
         from ledgerfed.files import require_spared
-        from ledgerfed.runtime.storage.inputs import node_inputs
+        from ledgerfed.node.runtime.storage.inputs import node_inputs
 
         require_spared(node_inputs(node), [export])
     if history:
@@ -192,7 +192,7 @@ def _require_absent(given: Mapping[str, object]) -> None:
 
 
 def _of_tables(asked: Asked, series: str | None) -> _Chosen:
-    from ledgerfed.forecasting.tried import tried
+    from ledgerfed.tasks.forecast.model.tried import tried
 
     with trained(asked, None) as (read, _, federation):
         if series is not None and series not in federation.member_of:
@@ -207,8 +207,8 @@ def _of_tables(asked: Asked, series: str | None) -> _Chosen:
 
 
 def _of_node(directory: Path, series: str | None, steps: int | None, jobs: int | None) -> _Chosen:
-    from ledgerfed.forecasting.tried import tried
     from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.tried import tried
 
     member = open_node(directory, TerminalReporter(as_json=False))
     member.global_model()  # before a large table is read, say if there is none
@@ -233,7 +233,7 @@ def _of_node_here(directory: Path, jobs: int | None) -> _Chosen:
 
 def _added() -> list[dict[str, Any]]:
     """Return the models that a member can add to its forecasts, and whether this machine has them."""
-    from ledgerfed.forecasting import plugins, zero_shot
+    from ledgerfed.tasks.forecast.model import plugins, zero_shot
 
     weights, own = zero_shot.place(), os.environ.get(plugins.VARIABLE) or None
     has_weights, problem = weights is not None and weights.is_file(), None
@@ -253,8 +253,8 @@ def _added() -> list[dict[str, Any]]:
 
 def _show(chosen: _Chosen | None, *, as_json: bool, with_registry: bool = False) -> None:
     from ledgerfed.cli.models_text import chosen_lines, registry_lines
-    from ledgerfed.forecasting.tried import as_document
-    from ledgerfed.models.registry import registry
+    from ledgerfed.tasks.forecast.families.registry import registry
+    from ledgerfed.tasks.forecast.model.tried import as_document
 
     families, added = registry(), _added()
     document: dict[str, Any] = {"families": [asdict(one) for one in families], "added": added}

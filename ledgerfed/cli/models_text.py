@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ledgerfed.cli.output import aligned
-from ledgerfed.forecasting.tried import Row, Tried, in_words, over_all, parameters_in_words
 from ledgerfed.limits import some_of
-from ledgerfed.models.registry import BUILT_IN, Registered
+from ledgerfed.tasks.forecast.families.registry import BUILT_IN, Registered
+from ledgerfed.tasks.forecast.model.tried import Row, Tried, in_words, over_all, parameters_in_words
 
 MOST_SHOWN: Final = 10
 """Of more series, only the summary is printed."""

@@ -14,7 +14,7 @@ from ledgerfed.display.numbers import readable
 from ledgerfed.errors import NotFoundError
 
 if TYPE_CHECKING:
-    from ledgerfed.measures.round_metrics import RoundMetrics
+    from ledgerfed.store.round_metrics import RoundMetrics
 
 MOST_ROWS: Final = 40
 MOST_METRICS: Final = 8
@@ -24,8 +24,8 @@ _WITH_NAN: Final = (".csv", ".parquet")
 
 def show_history(directory: Path, export: Path | None, *, as_json: bool) -> None:
     """Print a network's metrics by round, or write them as a table; NotFoundError: it trains no network."""
-    from ledgerfed.measures.round_metrics import member_rows
-    from ledgerfed.runtime.storage.directory import require_founded
+    from ledgerfed.node.runtime.storage.directory import require_founded
+    from ledgerfed.store.round_metrics import member_rows
     from ledgerfed.tasks.network.member import open_network
 
     file = require_founded(directory)
@@ -43,7 +43,7 @@ def show_history(directory: Path, export: Path | None, *, as_json: bool) -> None
 
 
 def _write(path: Path, rows: Sequence[dict[str, Any]]) -> None:
-    from ledgerfed.tables.write import write_table
+    from ledgerfed.data.tables.write import write_table
 
     if not rows:
         raise NotFoundError("no metrics are kept here yet; they come with the member's first round")
@@ -51,7 +51,7 @@ def _write(path: Path, rows: Sequence[dict[str, Any]]) -> None:
 
 
 def _lines(entries: Sequence[RoundMetrics], rows: Sequence[dict[str, Any]]) -> Iterator[str]:
-    from ledgerfed.measures.round_metrics import COLUMNS, mean_rows
+    from ledgerfed.store.round_metrics import COLUMNS, mean_rows
 
     if not rows:
         yield "no metrics are kept here yet; they come with the member's first round"
@@ -81,6 +81,6 @@ def _columns(rows: Sequence[dict[str, Any]]) -> dict[str, list[Any]]:
 
 
 def _without_nan(rows: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    from ledgerfed.measures.round_metrics import in_json
+    from ledgerfed.store.round_metrics import in_json
 
     return [{name: in_json(v) if isinstance(v, float) else v for name, v in row.items()} for row in rows]

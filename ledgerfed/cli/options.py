@@ -8,17 +8,17 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli.flags import flag
-from ledgerfed.commands.keywords import (
+from ledgerfed.limits import MOST_HORIZON
+from ledgerfed.node.runtime.storage import directory
+from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.released import keep_released
+from ledgerfed.sdk.keywords import (
     ColumnKeywords,
     InitKeywords,
     ReadingKeywords,
     RunKeywords,
     UpKeywords,
 )
-from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.released import keep_released
-from ledgerfed.runtime.storage import directory
 
 TargetColumn = Annotated[str | None, flag(ColumnKeywords, "target")]
 TimeColumn = Annotated[str | None, flag(ColumnKeywords, "time")]

@@ -7,7 +7,7 @@ from typing import Any
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed.network.peers_note import FILE, read_note, silence, sitting_out
+from ledgerfed.transport.peers_note import FILE, read_note, silence, sitting_out
 
 
 def peers(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:

@@ -13,8 +13,8 @@ from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.files import require_spared
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.storage.inputs import node_inputs
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -60,9 +60,9 @@ def predict(
     Example: ledgerfed predict --study sepsis -o risks.csv
     # All your patients in one study of a consortium, into a file
     """
+    from ledgerfed.data.tables.read import files_of
+    from ledgerfed.data.tables.write import checked_ending
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.tables.read import files_of
-    from ledgerfed.tables.write import checked_ending
     from ledgerfed.tasks.any_risk import open_any_risk
     from ledgerfed.tasks.risk.member import RiskMember
 
@@ -190,6 +190,6 @@ def _about(member: RiskMember, last: Certified) -> tuple[dict[str, Any], str]:
 
 
 def _measure_lines(compared: pd.DataFrame) -> list[str]:
-    from ledgerfed.risk.measuring import CENSORED, WEIGHTED
+    from ledgerfed.tasks.risk.model.measuring import CENSORED, WEIGHTED
 
     return [*risk_text.table_lines(compared), *[WEIGHTED] * (CENSORED in compared)]

@@ -10,7 +10,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.node.simulation.progress import progress_bar
 
 
 def pretrained(
@@ -27,7 +27,7 @@ def pretrained(
 
     Example: ledgerfed pretrained
     """
-    from ledgerfed.forecasting import zero_shot as model
+    from ledgerfed.tasks.forecast.model import zero_shot as model
 
     place = model.place()
     if place is None:

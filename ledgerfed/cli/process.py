@@ -12,7 +12,7 @@ from typing import Final
 
 from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.cli.serve import silent_page
-from ledgerfed.runtime.control import Control, Stopped
+from ledgerfed.node.runtime.control import Control, Stopped
 
 INTERRUPTED: Final = 130
 

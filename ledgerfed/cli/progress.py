@@ -16,11 +16,11 @@ from ledgerfed.cli.output import say
 from ledgerfed.display.fonts import MissingFontWarning
 from ledgerfed.display.text import visible
 from ledgerfed.errors import without_secrets
+from ledgerfed.node.runtime.progress import tell_step
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.progress import tell_step
 
 if TYPE_CHECKING:
-    from ledgerfed.node import Progress
+    from ledgerfed.node.rounds import Progress
 
 PLAIN: Final = frozenset(
     {

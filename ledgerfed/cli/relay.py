@@ -17,11 +17,11 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import BIND_HELP, CERTIFICATE_HELP, CERTIFICATE_KEY_HELP
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed.network.peer import peer_url
-from ledgerfed.runtime.storage.directory import listening, own_signer
-from ledgerfed.tunnel.address import is_one_port
+from ledgerfed.node.runtime.storage.directory import listening, own_signer
+from ledgerfed.sdk.keywords import BIND_HELP, CERTIFICATE_HELP, CERTIFICATE_KEY_HELP
+from ledgerfed.transport.peer import peer_url
+from ledgerfed.transport.tunnel.address import is_one_port
 
 LOOK_SECONDS: Final = 2.0
 DEFAULT_RELAY: Final = Path("ledgerfed-relay")
@@ -48,11 +48,11 @@ def relay(
 
     Example: ledgerfed relay --listen wss://relay.example:443
     """
-    from ledgerfed.network.tls import TlsKey
-    from ledgerfed.network.tunnelled_links import tunnels_of
-    from ledgerfed.network.wire import Plan, Wire
-    from ledgerfed.runtime.members.relay_members import RelayMembers
-    from ledgerfed.runtime.own_port import PortOptions, opened_port, remember_options, require_one_port
+    from ledgerfed.node.runtime.members.relay_members import RelayMembers
+    from ledgerfed.node.runtime.own_port import PortOptions, opened_port, remember_options, require_one_port
+    from ledgerfed.transport.tls import TlsKey
+    from ledgerfed.transport.tunnelled_links import tunnels_of
+    from ledgerfed.transport.wire import Plan, Wire
 
     url, of_port = (
         peer_url(listen),

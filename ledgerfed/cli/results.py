@@ -19,7 +19,7 @@ from ledgerfed.files import require_spared, write_whole
 from ledgerfed.protocol.task import CONSORTIUM
 
 if TYPE_CHECKING:
-    from ledgerfed.measures.results import Results, Table
+    from ledgerfed.audit.results.value import Results, Table
     from ledgerfed.protocol.configuration import FederationConfig
 
 
@@ -70,7 +70,7 @@ def results(
 
     Example: ledgerfed results --bundle bundle.zip  # The results in an audit bundle, without a node
     """
-    from ledgerfed.runtime.storage.inputs import node_inputs
+    from ledgerfed.node.runtime.storage.inputs import node_inputs
 
     home, verdict = directory or options.DEFAULT_NODE, None
     if bundle is None:
@@ -112,9 +112,9 @@ def _require_results(config: FederationConfig, source: Path, *, release: bool) -
 
 
 def _of_directory(home: Path, *, release: bool) -> Results:
-    from ledgerfed.replay.words import namer
-    from ledgerfed.runtime.results import results_in, study_in
-    from ledgerfed.runtime.storage.directory import require_founded
+    from ledgerfed.node.runtime.results import results_in, study_in
+    from ledgerfed.node.runtime.storage.directory import require_founded
+    from ledgerfed.protocol.replay.words import namer
     from ledgerfed.store.names import read_names
 
     config = require_founded(home).config
@@ -130,7 +130,7 @@ def _of_bundle(bundle: Path, genesis: str | None, names: str | None, *, release:
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
     from ledgerfed.protocol.hashing import from_hex
-    from ledgerfed.replay.words import namer
+    from ledgerfed.protocol.replay.words import namer
 
     report = verify_bundle(bundle, TrustInputs(None if genesis is None else from_hex("--genesis", genesis)))
     report.require_passed()
@@ -146,7 +146,7 @@ def _written(
     tables: Mapping[str, Table], folder: Path, spared: Sequence[Path]
 ) -> tuple[list[str], list[str]]:
     """Write each table that has rows; return the files, and a line for every table."""
-    from ledgerfed.measures.study_csv import csv_of
+    from ledgerfed.audit.results.study_csv import csv_of
 
     files = {folder / f"{stem}.csv": shown for stem, shown in tables.items() if shown.rows}
     require_spared(spared, files, "choose another folder for --csv")

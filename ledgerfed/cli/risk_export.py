@@ -20,8 +20,8 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
         NotFoundError: the round has no certified model.
         InvalidValueError, ConfigurationError: the file has another ending, or cannot be written.
     """
-    from ledgerfed.risk.export import exported
     from ledgerfed.tasks.risk.member import open_risk
+    from ledgerfed.tasks.risk.model.export import exported
 
     if path.suffix.lower() != ".json":
         raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")

@@ -42,7 +42,7 @@ def columns_of(frame: pd.DataFrame) -> dict[str, list[Any]]:
 
 def json_columns(frame: pd.DataFrame) -> dict[str, list[Any]]:
     """Return `columns_of` with times as text."""
-    from ledgerfed.tables.write import plain
+    from ledgerfed.data.tables.write import plain
 
     return plain(columns_of(frame))
 
@@ -153,7 +153,7 @@ def comparison_heading(privacy: SecureSum | None) -> str:
 
 def written_risks(risks: pd.DataFrame, output: Path) -> str:
     """Write the cases to a file, and return the line that says so."""
-    from ledgerfed.tables.write import write_table
+    from ledgerfed.data.tables.write import write_table
 
     write_table(output, columns_of(risks))
     return f"wrote the risks of {len(risks)} cases to {output}"

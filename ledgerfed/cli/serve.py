@@ -22,7 +22,7 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
-from ledgerfed.runtime.storage.directory import KEY, require_founded
+from ledgerfed.node.runtime.storage.directory import KEY, require_founded
 
 if TYPE_CHECKING:
     from fastapi import FastAPI
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
-    from ledgerfed.runtime.storage.indexing import Indexing
+    from ledgerfed.node.runtime.storage.indexing import Indexing
     from ledgerfed.store import Store
 
 PORT = 8080
@@ -89,8 +89,8 @@ def serve(
     """
     from ledgerfed_api.access import is_known_host
 
-    from ledgerfed.network.web_server import listen
     from ledgerfed.store.privacy import is_private
+    from ledgerfed.transport.web_server import listen
 
     if as_json:
         log_as_json()
@@ -117,7 +117,7 @@ def _listen_again(kept: Path) -> socket.socket:
 
     The port is written to `kept`, so that programs find the page, and it has the same address next time.
     """
-    from ledgerfed.network.web_server import listen
+    from ledgerfed.transport.web_server import listen
 
     ports = [PORT]
     with suppress(OSError, ValueError):
@@ -193,7 +193,7 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     """
     from ledgerfed_api import create_app
 
-    from ledgerfed.network.web_server import web_server
+    from ledgerfed.transport.web_server import web_server
 
     file = require_founded(settings.workspace)
     with ExitStack() as stack:
@@ -226,9 +226,9 @@ def _following(app: FastAPI, indexing: Indexing, file: FederationFile, *, of_nod
     """Keep an application's index in step with the chain, and let it ask the chain for gas and reports."""
     from ledgerfed.ledger.reader import LedgerReader
     from ledgerfed.ledger.rpc import JsonRpc
+    from ledgerfed.node.runtime.health.balances import Balances
+    from ledgerfed.node.runtime.storage.workspace import chain_of
     from ledgerfed.protocol.hashing import EMPTY
-    from ledgerfed.runtime.health.balances import Balances
-    from ledgerfed.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_log import block_of
     from ledgerfed.store.study_folders import consortium_home
 
@@ -275,11 +275,11 @@ def _indexing(
     stack: ExitStack, store: Store, file: FederationFile, rpc: str | None, finality: str, *, waits: bool
 ) -> Indexing:
     """Return the indexer. Unless it `waits`, a chain that was named wrongly, or never read, is an error."""
-    from ledgerfed.observer import Finality
-    from ledgerfed.runtime.chain.source import ChainSource
-    from ledgerfed.runtime.storage.indexing import Indexing
-    from ledgerfed.runtime.storage.workspace import chain_of
+    from ledgerfed.node.runtime.chain.source import ChainSource
+    from ledgerfed.node.runtime.storage.indexing import Indexing
+    from ledgerfed.node.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_place import remembered_chain
+    from ledgerfed.store.indexer import Finality
     from ledgerfed.store.study_folders import consortium_home
 
     home, final = consortium_home(store.directory), Finality.from_text(finality)

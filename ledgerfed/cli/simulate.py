@@ -12,11 +12,11 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import with_flags
 from ledgerfed.cli.output import emit, shortened
 from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
-from ledgerfed.commands.task_options import built_in, chosen_among, read_options
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
 from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
 from ledgerfed.options import Scope
+from ledgerfed.sdk.task_options import built_in, chosen_among, read_options
 
 if TYPE_CHECKING:
     from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
@@ -245,7 +245,7 @@ def _refuse_at_once(files: Sequence[Path], horizon: int, *roles: object) -> None
 
     `roles` are the options that, if given, may change what is a series or a member.
     """
-    from ledgerfed.tables.first_lines import series_in_columns
+    from ledgerfed.data.tables.first_lines import series_in_columns
 
     checked_horizon(horizon)
     if len(files) == 1 and not any(roles) and (series := series_in_columns(files[0], MOST_MEMBERS)):
@@ -282,8 +282,8 @@ def _steps(horizon: str | None) -> int:
 def _forecast(
     asked: Asked, levels: list[float], output: Path | None, picture: Path | None, *, as_json: bool
 ) -> None:
-    from ledgerfed.forecasting.frame import for_people, forecast_columns
-    from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
+    from ledgerfed.data.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
+    from ledgerfed.tasks.forecast.model.frame import for_people, forecast_columns
 
     _require_spared(asked.files, output, picture, asked.settings["modalities"])
     if output is not None:
@@ -426,8 +426,8 @@ def _require_spared(
     """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
     if output is None and picture is None:
         return
-    from ledgerfed.forecasting.plugins import model_files
-    from ledgerfed.tables.read import files_of
+    from ledgerfed.data.tables.read import files_of
+    from ledgerfed.tasks.forecast.model.plugins import model_files
 
     if picture is not None:
         from ledgerfed.tasks.forecast.simulation.plots import saved_as

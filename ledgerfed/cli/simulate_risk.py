@@ -10,11 +10,11 @@ from typing import Any
 
 from ledgerfed.cli import risk_text
 from ledgerfed.cli.output import emit
+from ledgerfed.data.tables.read import files_of
+from ledgerfed.data.tables.write import checked_ending
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.privacy import OPEN
-from ledgerfed.tables.read import files_of
-from ledgerfed.tables.write import checked_ending
 from ledgerfed.tasks.risk.options import refuse_open_limits
 
 

@@ -15,8 +15,8 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_at_most
 
 if TYPE_CHECKING:
-    from ledgerfed.tables.dialect import Writing
-    from ledgerfed.tables.simulation_files import Found
+    from ledgerfed.data.tables.dialect import Writing
+    from ledgerfed.data.tables.simulation_files import Found
     from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 
 Ignored = Annotated[
@@ -83,8 +83,8 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
 
     Its processes run until the context ends; by default there are enough for `cost` times the usual work.
     """
-    from ledgerfed.tables.simulation_files import read_files
-    from ledgerfed.tables.timing import Timing
+    from ledgerfed.data.tables.simulation_files import read_files
+    from ledgerfed.data.tables.timing import Timing
     from ledgerfed.tasks.forecast.simulation.members import grouped
 
     timing, (default, own) = Timing(**asked.timing).checked(), families(asked.families)
@@ -100,7 +100,7 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
     grouping, keys = grouped(found.frame, names.keys or names.series, member, asked.settings["n_members"])
     series = grouping.require_few_enough(found.frame, keys, asked.horizon)
     _require_room(output, series * asked.horizon)
-    from ledgerfed.commands import simulate as simulated  # only now, so that a refusal comes at once
+    from ledgerfed.sdk import simulate as simulated  # only now, so that a refusal comes at once
     from ledgerfed.tasks.forecast.simulation.choices import ByMember
 
     with pool(asked.jobs or default_jobs(cost * series)) as executor:
@@ -120,7 +120,7 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
 
 
 def _require_room(output: Path | None, rows: int) -> None:
-    from ledgerfed.tables.write import EXCEL_ROWS
+    from ledgerfed.data.tables.write import EXCEL_ROWS
 
     if output is not None and output.suffix.lower() == ".xlsx":
         require_at_most(f"{output} would have {{}} rows", rows, EXCEL_ROWS, "write CSV or Parquet")

@@ -16,11 +16,11 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import read_toml, require_spared, write_whole
+from ledgerfed.node.runtime.storage.directory import own_signer, require_founded, require_home
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import ANSWERS, OPTIONAL, MemberStatement, digest_of, require_answers
 from ledgerfed.protocol.task import FORECAST, IMPLIED, RISK
-from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
 
 if TYPE_CHECKING:
     from ledgerfed.audit.statements import StatementSummary
@@ -54,7 +54,7 @@ def sign(
 
     Example: ledgerfed statement sign statement.toml --dir ledgerfed-node
     """
-    from ledgerfed.runtime.storage.member_record import STATEMENT
+    from ledgerfed.node.runtime.storage.member_record import STATEMENT
 
     path = directory / STATEMENT
     require_spared([file], [path], "keep your answers under another name")
@@ -159,8 +159,8 @@ def show(
     Example: ledgerfed statement show --dir ledgerfed-node
     """
     from ledgerfed.audit.statements import statements_in
-    from ledgerfed.runtime.storage.audit_export import read_directory
-    from ledgerfed.runtime.storage.member_record import STATEMENT
+    from ledgerfed.node.runtime.storage.audit_export import read_directory
+    from ledgerfed.node.runtime.storage.member_record import STATEMENT
     from ledgerfed.store.names import read_names
 
     found, names = statements_in(read_directory(directory, rpc)), read_names(directory)
@@ -184,9 +184,9 @@ def read_answers(file: Path) -> dict[str, str]:
 
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
-    from ledgerfed.forecasting.accuracy import accuracy_in_words
-    from ledgerfed.runtime.results import open_member
+    from ledgerfed.node.runtime.results import open_member
     from ledgerfed.tasks.forecast.member import Member
+    from ledgerfed.tasks.forecast.model.accuracy import accuracy_in_words
     from ledgerfed.tasks.products import product_in
     from ledgerfed.tasks.risk.member import RiskMember
 
@@ -209,7 +209,7 @@ def _why_unmeasured(task: str) -> str:
 
 def _of_risks(member: RiskMember) -> str:
     """Return the measures of a member's comparison; empty if they would rest on too few events."""
-    from ledgerfed.risk.disclosure import shortage
+    from ledgerfed.tasks.risk.model.disclosure import shortage
 
     if shortage(member.cohort(), member.basis):
         return ""

@@ -14,8 +14,8 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.protocol.task import CONSORTIUM, NETWORK, TRANSFORMER
 
 if TYPE_CHECKING:
-    from ledgerfed.runtime.health.concerns import Concern
-    from ledgerfed.runtime.health.status import Status
+    from ledgerfed.node.runtime.health.concerns import Concern
+    from ledgerfed.node.runtime.health.status import Status
 
 
 def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
@@ -30,7 +30,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     """
     from ledgerfed.membership.network_sizes import member_sizes
     from ledgerfed.membership.secure_settings import mode_of
-    from ledgerfed.runtime.health.status import read_status
+    from ledgerfed.node.runtime.health.status import read_status
     from ledgerfed.store.study_folders import is_study
 
     found = read_status(directory)
@@ -75,8 +75,8 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 
 def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[str]]:
     """Return where the fit by descent stands, as JSON and as lines."""
-    from ledgerfed.replay.words import namer
-    from ledgerfed.runtime.storage.member_record import FILE
+    from ledgerfed.node.runtime.storage.member_record import FILE
+    from ledgerfed.protocol.replay.words import namer
     from ledgerfed.tasks.risk.member import RiskMember
 
     try:
@@ -92,8 +92,8 @@ def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[st
 
 def _of_consortium(found: Status) -> Iterator[str]:
     """Yield the status of a consortium without a root study, which has no rounds of its own."""
-    from ledgerfed.replay.words import namer
-    from ledgerfed.runtime.health.concerns import listed
+    from ledgerfed.node.runtime.health.concerns import listed
+    from ledgerfed.protocol.replay.words import namer
 
     node, file = found.node, found.file
     contract = f"contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
@@ -116,13 +116,13 @@ def _studies(found: Status) -> Iterator[str]:
 
 def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False) -> Iterator[str]:
     from ledgerfed.membership.course_notes import finish_lines
+    from ledgerfed.membership.declared_sizes import sizes_in_words
     from ledgerfed.membership.network_sizes import sizes_in_force
     from ledgerfed.membership.secure_settings import promises
-    from ledgerfed.membership.stakes import sizes_in_words
-    from ledgerfed.network.peers_note import awaits_batch, sitting_out
-    from ledgerfed.replay.words import namer
-    from ledgerfed.runtime.health.concerns import listed
+    from ledgerfed.node.runtime.health.concerns import listed
+    from ledgerfed.protocol.replay.words import namer
     from ledgerfed.tasks.network.settings import model_in_words
+    from ledgerfed.transport.peers_note import awaits_batch, sitting_out
 
     node, file = found.node, found.file
     yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"

@@ -17,8 +17,8 @@ from ledgerfed.cli.flags import FoundingCommand, flag, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
-from ledgerfed.commands.keywords import ApproveKeywords, ColumnKeywords, OfPropose, ReadingKeywords
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose, ReadingKeywords
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
 Name = Annotated[str, typer.Argument(help="The study's name, as `ledgerfed study list` has it.")]
@@ -61,7 +61,7 @@ def study_propose(
 
     Example: ledgerfed study propose sepsis-2 --from sepsis --predictors lactate --purpose "Add lactate"
     """
-    from ledgerfed.commands.studies import draft, propose
+    from ledgerfed.sdk.studies import draft, propose
 
     tell = TerminalReporter(as_json=False)
     if write is None and not dry_run:
@@ -86,7 +86,7 @@ def study_list(
 
     Example: ledgerfed study list
     """
-    from ledgerfed.runtime.studies.overview import node_runs, study_overview
+    from ledgerfed.node.runtime.studies.overview import node_runs, study_overview
 
     studies, runs = study_overview(directory), node_runs(directory)
     behind = [] if runs else ["your node does not run, so this list may be behind; `ledgerfed up` starts it"]
@@ -111,9 +111,9 @@ def study_show(
 
     Example: ledgerfed study show sepsis --data outcomes.csv
     """
-    from ledgerfed.commands.study_view import study_view
-    from ledgerfed.commands.values import source_of
-    from ledgerfed.runtime.studies.answering import Contribution
+    from ledgerfed.node.runtime.studies.answering import Contribution
+    from ledgerfed.sdk.study_view import study_view
+    from ledgerfed.sdk.values import source_of
 
     source = source_of(data, {"series": series, "query": query, "sheet": sheet})
     brought = Contribution(source=source, task=task) if data else None
@@ -144,10 +144,10 @@ def study_approve(
 
     Example: ledgerfed study approve sepsis --modality labs=/new/place/labs.csv
     """
-    from ledgerfed.commands.studies import contribution_of
-    from ledgerfed.commands.study_view import study_view
-    from ledgerfed.runtime.studies.answering import approve_study, require_approvable
-    from ledgerfed.runtime.studies.site_view import site_view
+    from ledgerfed.node.runtime.studies.answering import approve_study, require_approvable
+    from ledgerfed.node.runtime.studies.site_view import site_view
+    from ledgerfed.sdk.studies import contribution_of
+    from ledgerfed.sdk.study_view import study_view
 
     if table and data:
         raise ConfigurationError("name your table once: after the study's name, or with --data")
@@ -219,7 +219,7 @@ def study_start(
 
     Example: ledgerfed study start sepsis
     """
-    from ledgerfed.runtime.studies.answering import hurry_study
+    from ledgerfed.node.runtime.studies.answering import hurry_study
 
     hurry_study(directory, name)
     _tell_signed(directory, name, f"{name!r} waits for no further answer", as_json)
@@ -246,8 +246,8 @@ def study_close(
 
     Example: ledgerfed study close sepsis -o sepsis.zip --erase
     """
-    from ledgerfed.runtime.studies.closing import ERASES, close_study, require_output_fit
-    from ledgerfed.runtime.studies.overview import node_runs, summary_named
+    from ledgerfed.node.runtime.studies.closing import ERASES, close_study, require_output_fit
+    from ledgerfed.node.runtime.studies.overview import node_runs, summary_named
 
     if output is not None:  # before the member is asked
         require_output_fit(output, directory)
@@ -266,9 +266,9 @@ def study_close(
 
 def _keep_out(directory: Path, name: str, reason: str, as_json: bool, expose: str | None = None) -> None:
     from ledgerfed.membership.studies.record import Stage
+    from ledgerfed.node.runtime.studies.answering import answer_study
+    from ledgerfed.node.runtime.studies.overview import Part, summary_named
     from ledgerfed.protocol.charter import Stance
-    from ledgerfed.runtime.studies.answering import answer_study
-    from ledgerfed.runtime.studies.overview import Part, summary_named
 
     record = answer_study(directory, name, Stance.DECLINE, reason, [*filter(None, [expose])])
     if summary_named(directory, name).part is Part.LEFT:
@@ -291,7 +291,7 @@ def _tell_signed(
     is_signed: bool = True,
 ) -> None:
     """Print what was done, and after a signature how the study stands and whether the others hear of it."""
-    from ledgerfed.runtime.studies.overview import node_runs, summary_named
+    from ledgerfed.node.runtime.studies.overview import node_runs, summary_named
 
     study, runs = summary_named(directory, name), node_runs(directory)
     after = [f"{name}: {study.state}; {study.detail}", *[NOT_TOLD] * (not runs)] if is_signed else []

@@ -55,7 +55,7 @@ def _of_consortium(command: Command) -> Command:
     @wraps(command)
     def run(**given: Any) -> None:
         if (directory := given.get("directory")) is not None:
-            from ledgerfed.runtime.studies.choosing import require_no_study
+            from ledgerfed.node.runtime.studies.choosing import require_no_study
 
             require_no_study(Path(directory))
         command(**given)
@@ -98,7 +98,7 @@ def _directory_for(name: str, directory: Path, study: str | None, given: Mapping
         raise ConfigurationError("--study names a study of your node; leave it out, or the other source")
     if study is None and (name in OF_MEMBERS or has_other_source or not directory.is_dir()):
         return directory
-    from ledgerfed.runtime.studies.choosing import named_directory, started_studies, usual_directory
+    from ledgerfed.node.runtime.studies.choosing import named_directory, started_studies, usual_directory
 
     if study is not None:
         return named_directory(directory, study)
@@ -110,7 +110,7 @@ def _directory_for(name: str, directory: Path, study: str | None, given: Mapping
 
 def _other_studies(name: str, directory: Path) -> str:
     """Return what to add to an error that says what the root study lacks."""
-    from ledgerfed.runtime.studies.choosing import started_studies
+    from ledgerfed.node.runtime.studies.choosing import started_studies
 
     others = ", ".join(folder.name for folder in started_studies(directory))
     return others and f". For one of the studies {others}, write `ledgerfed {name} --study NAME`"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ledgerfed.display.text import visible
 
 if TYPE_CHECKING:
-    from ledgerfed.runtime.studies.overview import StudySummary
+    from ledgerfed.node.runtime.studies.overview import StudySummary
 
 NOT_TOLD: Final = (
     "your node does not run, so the others do not know yet; `ledgerfed up` starts it and tells them"

@@ -13,7 +13,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.directory import require_founded
 
 if TYPE_CHECKING:
     from ledgerfed.membership.consent import Offer

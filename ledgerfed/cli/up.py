@@ -11,8 +11,8 @@ from ledgerfed.cli import options
 from ledgerfed.cli.flags import FIRST_OF_CLIENT, with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.commands.keywords import ReadingKeywords, UpKeywords
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.sdk.keywords import ReadingKeywords, UpKeywords
 
 SIMULATED = Path("ledgerfed-simulated")
 
@@ -66,7 +66,7 @@ def up(
             f"--freq, --agg, --timezone, --country and --sheet belong to --simulate; otherwise edit {file}, "
             "or give them to `ledgerfed join`"
         )
-    from ledgerfed.commands.node import node_to_start
+    from ledgerfed.sdk.node import node_to_start
 
     node = node_to_start(given, page=page)
     raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))
@@ -74,7 +74,7 @@ def up(
 
 def _simulate(table: str, columns: dict[str, str | None], given: _UpFlags, *, as_json: bool) -> int:
     """Run a process for each series of the table, and return the exit code."""
-    from ledgerfed.commands.values import client_of, source_of
+    from ledgerfed.sdk.values import client_of, source_of
 
     if not client_of(given).is_empty:
         raise ConfigurationError("--simulate trains no network; leave out --client and its options")

@@ -24,24 +24,24 @@ import pandas as pd
 from ledgerfed.cli.output import say
 from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
+from ledgerfed.data.series.zones import Zone
+from ledgerfed.data.tables.profile import Survey, survey
+from ledgerfed.data.tables.read import files_of, read_dated
+from ledgerfed.data.tables.schema import lay_out, long_rows
+from ledgerfed.data.tables.series_rows import LongRows
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.membership.table_options import valid_source
+from ledgerfed.node.runtime.members.inviting import founders_url
+from ledgerfed.node.runtime.storage.closing import settle_founders_privacy
+from ledgerfed.node.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
+from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.protocol.task import IMPLIED
-from ledgerfed.runtime.members.inviting import founders_url
-from ledgerfed.runtime.storage.closing import settle_founders_privacy
-from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
-from ledgerfed.runtime.storage.inputs import require_table_spared
-from ledgerfed.series.zones import Zone
 from ledgerfed.store.directory_version import require_known
-from ledgerfed.tables.profile import Survey, survey
-from ledgerfed.tables.read import files_of, read_dated
-from ledgerfed.tables.schema import lay_out, long_rows
-from ledgerfed.tables.series_rows import LongRows
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import decide
 from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.forecast.table_extent import SHRUNK

@@ -48,8 +48,8 @@ def upgrade(
 
     Example: ledgerfed upgrade --federation federation-5fbdb231.json
     """
+    from ledgerfed.node.runtime.storage.upgrade import upgrade_directory
     from ledgerfed.protocol.versions import NEWEST_CONTRACT
-    from ledgerfed.runtime.storage.upgrade import upgrade_directory
 
     payer = partial(_payer, directory, keystore, password_file)
     with private_files():
@@ -77,8 +77,8 @@ def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -
     """Return who pays for the new contract, None for the node's key; a demonstration has keys of its own."""
     from ledgerfed.cli.signing import KEY_VARIABLE, open_signer
     from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.runtime.storage.directory import KEY
-    from ledgerfed.runtime.storage.upgrade import demo_seed
+    from ledgerfed.node.runtime.storage.directory import KEY
+    from ledgerfed.node.runtime.storage.upgrade import demo_seed
 
     if keystore is None and KEY_VARIABLE not in os.environ and (directory / KEY).exists():
         return None

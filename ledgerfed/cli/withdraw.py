@@ -47,7 +47,7 @@ def withdraw(
 
     tell = TerminalReporter(as_json=as_json)
     if study is not None:
-        from ledgerfed.runtime.studies.choosing import named_directory
+        from ledgerfed.node.runtime.studies.choosing import named_directory
 
         directory = named_directory(directory, study)
     if not has_studies(directory):  # also a study's folder; the root study's record is the site's
@@ -78,7 +78,7 @@ def _in_all(home: Path, ids: list[str], wait: float, tell: TerminalReporter, *, 
 
 
 def _list_all(home: Path, *, as_json: bool) -> None:
-    from ledgerfed.runtime.storage.withdrawal_record import read_record
+    from ledgerfed.node.runtime.storage.withdrawal_record import read_record
     from ledgerfed.tasks.any_risk import open_any_risk
     from ledgerfed.tasks.site_withdrawal import risk_folders
 

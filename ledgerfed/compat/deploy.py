@@ -23,8 +23,8 @@ from ledgerfed.compat.federation_options import (
 )
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.network.peer import Peer, link_url
 from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.transport.peer import Peer, link_url
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
@@ -131,7 +131,7 @@ def _peer(index: int, text: str) -> Peer:
 
 def _usual(members: int, *, can_grow: bool) -> FederationConfig:
     """Return the demonstration's configuration; trees never grow, so leave room if members can join."""
-    from ledgerfed.evaluation.demo import demo_config
+    from ledgerfed.cli.evaluation.demo import demo_config
 
     config = demo_config(members)
     return replace(config, depth=min(config.depth + 2, MAX_MEMBERS_DEPTH)) if can_grow else config

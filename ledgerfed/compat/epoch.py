@@ -42,7 +42,7 @@ def epoch_show(
     """
     from ledgerfed.ledger.views import Notice
     from ledgerfed.membership.federation_file import read_federation_file
-    from ledgerfed.runtime.storage.workspace import connect
+    from ledgerfed.node.runtime.storage.workspace import connect
 
     note("`ledgerfed epoch show`", "/v1/federations/0x…/epochs of `ledgerfed serve`")
     ledger = connect(rpc, read_federation_file(federation))
@@ -89,7 +89,7 @@ def epoch_propose(
     Example: ledgerfed epoch propose next.json --rpc http://127.0.0.1:8545 --keystore owner.json
     """
     from ledgerfed.membership.federation_file import read_federation_file
-    from ledgerfed.runtime.members.owner import require_next_epoch
+    from ledgerfed.node.runtime.members.owner import require_next_epoch
 
     note("`ledgerfed epoch propose`", "`ledgerfed config propose`")
     after = read_federation_file(following)

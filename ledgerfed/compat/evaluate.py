@@ -64,8 +64,8 @@ def _evaluate(
 
 
 def _compare(given: dict[str, Any], name: str, check: Path | None, *, renamed: bool) -> None:
-    from ledgerfed.evaluation.check import differences, read_series
-    from ledgerfed.evaluation.tables import find_cases
+    from ledgerfed.cli.evaluation.check import differences, read_series
+    from ledgerfed.cli.evaluation.tables import find_cases
 
     names = CASES_OF.get(name, (name,))
     try:

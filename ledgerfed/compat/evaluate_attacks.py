@@ -23,9 +23,9 @@ def attack(given: Mapping[str, Any], scenario: str, check: Path | None, *, plots
         NotFoundError: there is no such scenario, or no file to compare with.
         VerificationError: the results differ from those in that file.
     """
-    from ledgerfed.evaluation.attacks.report import computed, parts, report_lines, write
-    from ledgerfed.evaluation.attacks.summary import differences, gather
-    from ledgerfed.evaluation.check import TOLERANCE, read_results
+    from ledgerfed.cli.evaluation.attacks.report import computed, parts, report_lines, write
+    from ledgerfed.cli.evaluation.attacks.summary import differences, gather
+    from ledgerfed.cli.evaluation.check import TOLERANCE, read_results
 
     committed = None if check is None else read_results(check, _KEYS)
     if scenario == DIGITS:
@@ -45,13 +45,13 @@ def attack(given: Mapping[str, Any], scenario: str, check: Path | None, *, plots
 
 def _digits(given: Mapping[str, Any], check: Path | None) -> tuple[dict[str, Any], list[str]]:
     """Return the results of the study of robust rules on gradient vectors, and their lines."""
-    from ledgerfed.evaluation.attacks.report import computed, write
-    from ledgerfed.evaluation.attacks.summary import gather
-    from ledgerfed.evaluation.pieces import Piece
+    from ledgerfed.cli.evaluation.attacks.report import computed, write
+    from ledgerfed.cli.evaluation.attacks.summary import gather
+    from ledgerfed.cli.evaluation.pieces import Piece
 
-    note("--scenario digits", "`python -m studies.digits.table` in a clone")
+    note("--scenario digits", "`python -m experiments.digits.table` in a clone")
     find_studies()
-    study, summary = import_module("studies.digits.parts"), import_module("studies.digits.summary")
+    study, summary = import_module("experiments.digits.parts"), import_module("experiments.digits.summary")
     wanted = [Piece(part.name, part, study.do_digits) for part in study.digit_parts(1, given["quick"])]
     table = summary.digits_summary(
         computed(wanted, given["directory"], given["workers"], fresh=given["fresh"])
@@ -62,6 +62,6 @@ def _digits(given: Mapping[str, Any], check: Path | None) -> tuple[dict[str, Any
 
 
 def _draw(found: Mapping[str, Any]) -> list[str]:
-    from ledgerfed.evaluation.attacks.plots import draw_attacks
+    from ledgerfed.cli.evaluation.attacks.plots import draw_attacks
 
     return [str(path) for path in draw_attacks(found, Path(found["results"]).parent)]

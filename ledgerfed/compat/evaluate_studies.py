@@ -1,18 +1,18 @@
-"""Finds the studies that 80fc69b had as modules of `ledgerfed.evaluation`, for `python -m` and the digits.
+"""Finds the experiments that 80fc69b had in `ledgerfed.evaluation`, for `python -m` and the digits.
 
 Rules:
-- the wheel carries `studies/` inside this package, so that nothing called `studies` lands in site-packages;
-- it joins `sys.path` only in a process that asks for a study, and worker processes inherit it from there.
+- the wheel carries `experiments/` inside this package, so that nothing of that name lands in site-packages;
+- it joins `sys.path` only in a process that asks for an experiment, and worker processes inherit it from
+  there.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import spec_from_file_location
 from pathlib import Path
-from types import CodeType, ModuleType
+from types import CodeType
 from typing import Final
 
 from ledgerfed.compat.notes import note
@@ -35,7 +35,7 @@ MOVED: Final = {
     "reputation_study": "reputation",
     "stability_study": "exchange.stability",
 }
-"""The name in `studies` of each released module or package of PACKAGE."""
+"""The name in `experiments` of each released module or package of PACKAGE."""
 REPLACED: Final = {
     "attack_study.averaging": "`ledgerfed evaluate --attacks`, which reports FedAvg and the median",
     "attack_study.default_gates": "`ledgerfed evaluate --attacks`, which has the default gates",
@@ -44,29 +44,27 @@ REPLACED: Final = {
     "robustness_study": "`ledgerfed evaluate`, which compares in several years and batches, and newcomers",
     "transit": "`ledgerfed evaluate riders`, or `ledgerfed demo --json` for the one-step errors",
 }
-"""What answers the question of each study that is gone."""
+"""What answers the question of each experiment that is gone."""
 
 
 def find_studies() -> Path:
-    """Make `studies` importable, from the wheel or else from the clone, and return its folder."""
+    """Make `experiments` importable, from the wheel or else from the clone, and return its folder."""
     here = Path(__file__).parent
     home = here / "shipped" if (here / "shipped").is_dir() else here.parents[1]
     if sys.path[:1] != [str(home)]:
         sys.path.insert(0, str(home))
-    return home / "studies"
+    return home / "experiments"
 
 
 class ReleasedStudies:
-    """An entry of `sys.meta_path` that loads a study's file under its released name."""
+    """Loads an experiment's file under its released name; `compat.modules` asks it."""
 
     @staticmethod
-    def find_spec(
-        name: str, _path: Sequence[str] | None = None, _target: ModuleType | None = None, /
-    ) -> ModuleSpec | None:
+    def find_spec(name: str, _path: object = None, _target: object = None, /) -> ModuleSpec | None:
         """Return the spec of a released module, or None for any other name.
 
         Raises:
-            ModuleNotFoundError: the study is gone; the message says what replaces it.
+            ModuleNotFoundError: the experiment is gone; the message says what replaces it.
         """
         if not name.startswith(f"{PACKAGE}."):
             return None
@@ -82,6 +80,6 @@ class ReleasedStudies:
 
 class _NotingLoader(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType | None:
-        """Return the study's code, after a deprecation note; both `import` and `python -m` ask for it."""
-        note(fullname, f"studies.{MOVED[fullname.removeprefix(f'{PACKAGE}.')]} in a clone")
+        """Return the code, after a deprecation note; both `import` and `python -m` ask for it."""
+        note(fullname, f"experiments.{MOVED[fullname.removeprefix(f'{PACKAGE}.')]} in a clone")
         return super().get_code(fullname)

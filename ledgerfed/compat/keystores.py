@@ -56,7 +56,7 @@ def key_show(
     if keystore is None and password_file is None and (has_directory or KEY_VARIABLE not in os.environ):
         key.show(**given)
         return
-    from ledgerfed.network.tls import TlsKey
+    from ledgerfed.transport.tls import TlsKey
 
     note(f"`ledgerfed key show` of {'a keystore' if keystore else KEY_VARIABLE}", "--dir DIR")
     if has_directory:

@@ -17,23 +17,23 @@ NAMES: Final[dict[str, dict[str, str]]] = {
             "AuditReport Certificate DisputeSummary FederationHistory read_bundle verify_bundle"
         ),
     },
-    "cli.audit": {"runtime.storage.audit_export": "read_directory"},
+    "cli.audit": {"node.runtime.storage.audit_export": "read_directory"},
     "cli.config": {
         "cli.progress": "Teller=TerminalReporter",
         "compat.python.cli_options": "network_options replace",
-        "runtime.members.owner": "owned",
+        "node.runtime.members.owner": "owned",
     },
     "cli.init": {
         "cli.progress": "Teller=TerminalReporter",
         "compat.python.cli_options": "network_options",
         "membership.first_names": "COMMON",
-        "series.frequency": "DAY WEEK",
+        "data.series.frequency": "DAY WEEK",
         "tasks.forecast.first_settings": "FEWEST_PEOPLE PEOPLE decide horizon",
     },
     "cli.join": {
         "cli.progress": "Teller=TerminalReporter",
         "compat.python.cli_options": "network_options partial",
-        "runtime.partner": "ASK_SECONDS",
+        "node.runtime.partner": "ASK_SECONDS",
     },
     "cli.options": {"compat.python.cli_options": "Country Family Query listed"},
     "cli.progress": {"cli.progress": "Teller=TerminalReporter step_teller=step_reporter"},
@@ -52,15 +52,15 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "consensus.secure.rules": "Before=BatchStart After=BatchResult Opened=OpenedTotal"
     },
     "consensus.vector.decision": {"consensus.vector.judging": "AGAINST_PROGRESS"},
-    "datasets": {
+    "data.datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
-        "datasets.health": "load_health_patients load_health_wards",
-        "datasets.industry": "load_industry",
-        "datasets.transit": "TRANSIT_BASIS",
+        "data.datasets.health": "load_health_patients load_health_wards",
+        "data.datasets.industry": "load_industry",
+        "data.datasets.transit": "TRANSIT_BASIS",
     },
-    "exchange": {
-        "exchange.basis": "AGE ANY HELD OBSERVED STANDARD ChannelTerm fourier masked",
-        "exchange.information": "RIDGE",
+    "data.regression": {
+        "data.regression.basis": "AGE ANY HELD OBSERVED STANDARD ChannelTerm fourier masked",
+        "data.regression.information": "RIDGE",
     },
     "ledger": {
         "compat.python.deployment": "deploy",
@@ -73,8 +73,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "ledger.outbox": "Outbox",
         "ledger.transactions": "MinedTransaction",
         "ledger.views": "NOBODY LedgerState Notice RegisteredNode",
-        "outbox": "OutboxEntry OutboxRow=OutboxEntry OutboxState OutboxStore",
-        "replay.events": "BlockHeader",
+        "protocol.outbox": "OutboxEntry OutboxRow=OutboxEntry OutboxState OutboxStore",
+        "protocol.replay.events": "BlockHeader",
     },
     "membership.defaults": {"tasks.forecast.defaults": "configuration forecast_privacy BATCHES"},
     "membership.epochs": {
@@ -93,47 +93,55 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "membership.settings_file": {"membership.founder_file": "NO_TABLE"},
     "membership.table_options": {"compat.python.founding": "checked_source"},
-    "models": {"models.family": "Iterated family_names"},
-    "network": {"compat.python.network": "Fault deliver"},
-    "network.zenoh_transport": {"network.lanes": "ANSWERERS MAX_AT_ONCE"},
+    "tasks.forecast.families": {"tasks.forecast.families.family": "Iterated family_names"},
+    "transport": {"compat.python.network": "Fault deliver"},
+    "transport.zenoh_transport": {"transport.lanes": "ANSWERERS MAX_AT_ONCE"},
     "node": {
-        "forecasting.training.local": "Reading",
-        "forecasting.training.update": "TrainingContext UpdateMaker honest_update",
+        "node.rounds": (
+            "FederationFile NodeAgent NodeService Ports Progress Reading TrainingContext UpdateMaker "
+            "honest_update read_federation_file run_rounds write_federation_file"
+        )
     },
-    "node.context": {
-        "node.fetching": "MAX_FETCHED_BYTES",
-        "node.reporting": "EVER",
-        "node.signing": "SilentError",
+    "node.rounds": {
+        "tasks.forecast.model.training.local": "Reading",
+        "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update",
+    },
+    "node.rounds.context": {
+        "node.rounds.fetching": "MAX_FETCHED_BYTES",
+        "node.rounds.reporting": "EVER",
+        "node.rounds.signing": "SilentError",
         "protocol.update": "Exchange",
     },
-    "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
-    "observer": {"observer.finality": "parse_finality=Finality.from_text"},
-    "runtime.chain.move": {"runtime.chain.move": "Cast=HostVote"},
-    "runtime.founding": {"membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS"},
-    "runtime.health.standing": {"runtime.health.standing": "Standing=LedgerSummary"},
-    "runtime.health.state_reporter": {"runtime.health.state_reporter": "Condition=StateReporter"},
-    "runtime.health.weak_points": {"runtime.health.weak_points": "Layout=Dependencies"},
-    "runtime.members.file_follower": {"runtime.members.file_follower": "FileKeeper=FileFollower"},
-    "runtime.members.governance": {"runtime.members.governance": "Moved=ChangeOutcome"},
-    "runtime.members.node_door": {"runtime.members.node_door": "Doorkeeper=NodeDoor"},
-    "runtime.node": {"tasks.risk.node": "BATCHES"},
-    "runtime.node_setup": {"compat.python.equipment": "Equipment"},
-    "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
-    "runtime.running": {"runtime.running": "Look=DutyStep"},
-    "series": {
-        "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
-        "series.standardise": "TARGET channel_column",
+    "node.rounds.trainer": {
+        "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update"
     },
-    "simulation.dry_run": {
-        "simulation.shards": "MemoryShards",
+    "store.indexer": {"store.indexer.finality": "parse_finality=Finality.from_text"},
+    "node.runtime.chain.move": {"node.runtime.chain.move": "Cast=HostVote"},
+    "node.runtime.founding": {"membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS"},
+    "node.runtime.health.standing": {"node.runtime.health.standing": "Standing=LedgerSummary"},
+    "node.runtime.health.state_reporter": {"node.runtime.health.state_reporter": "Condition=StateReporter"},
+    "node.runtime.health.weak_points": {"node.runtime.health.weak_points": "Layout=Dependencies"},
+    "node.runtime.members.file_follower": {"node.runtime.members.file_follower": "FileKeeper=FileFollower"},
+    "node.runtime.members.governance": {"node.runtime.members.governance": "Moved=ChangeOutcome"},
+    "node.runtime.members.node_endpoint": {"node.runtime.members.node_endpoint": "Doorkeeper=NodeDoor"},
+    "node.runtime.node": {"tasks.risk.node": "BATCHES"},
+    "node.runtime.node_setup": {"compat.python.equipment": "Equipment"},
+    "node.runtime.progress": {"tasks.forecast.own_table": "tell_table"},
+    "node.runtime.running": {"node.runtime.running": "Look=DutyStep"},
+    "data.series": {
+        "data.series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
+        "data.series.standardise": "TARGET channel_column",
+    },
+    "node.simulation.dry_run": {
+        "node.simulation.shards": "MemoryShards",
         "tasks.forecast.simulation.dry_run": "DryRun",
     },
-    "simulation.federation": {
+    "node.simulation.federation": {
         "tasks.forecast.simulation.nodes": "Member simulated_nodes",
         "tasks.network.simulation.nodes": "NetworkMember",
     },
-    "tables.member": {"tables.source": "Source"},
-    "tables.public_holidays": {"tables.countries": "require_country"},
+    "data.tables.member": {"data.tables.source": "Source"},
+    "data.tables.public_holidays": {"data.tables.countries": "require_country"},
     "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
     "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
     "tasks.forecast.table_extent": {"tasks.forecast.table_extent": "Seen=TableHistory"},
@@ -144,11 +152,11 @@ NAMES: Final[dict[str, dict[str, str]]] = {
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""
 RENAMED: Final = {
-    "runtime.chain.access": {"ChainAccess.reached": "own=setup"},
-    "runtime.chain.recovery": {"take_over": "own=index"},
-    "runtime.chain.replica": {"still_missing": "own=index", "best_history": "own=present"},
-    "runtime.chain.votes": {"newest_place": "own=known", "number_to_follow": "own=cast"},
-    "runtime.health.state_reporter": {"StateReporter.__init__": "own=setup"},
-    "runtime.members.roster": {"Roster.__init__": "own=setup"},
+    "node.runtime.chain.access": {"ChainAccess.reached": "own=setup"},
+    "node.runtime.chain.recovery": {"take_over": "own=index"},
+    "node.runtime.chain.replica": {"still_missing": "own=index", "best_history": "own=present"},
+    "node.runtime.chain.votes": {"newest_place": "own=known", "number_to_follow": "own=cast"},
+    "node.runtime.health.state_reporter": {"StateReporter.__init__": "own=setup"},
+    "node.runtime.members.roster": {"Roster.__init__": "own=setup"},
 }
 """For the functions and methods of each module, a parameter's released name and today's."""

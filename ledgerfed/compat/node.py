@@ -56,9 +56,9 @@ def node(
     from ledgerfed.compat.node_rows import read_rows
     from ledgerfed.compat.node_start import own_place, run_in
     from ledgerfed.membership.federation_file import read_federation_file
-    from ledgerfed.models import load_family
-    from ledgerfed.runtime.members.roster import following_files
-    from ledgerfed.runtime.node_setup import NodeSetup, Run
+    from ledgerfed.node.runtime.members.roster import following_files
+    from ledgerfed.node.runtime.node_setup import NodeSetup, Run
+    from ledgerfed.tasks.forecast.families import load_family
     from ledgerfed.tasks.forecast.learner import forecast_task
 
     file, run = read_federation_file(federation), Run(rounds, poll, following=tuple(following or ()))

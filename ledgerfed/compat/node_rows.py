@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.compat.panel_table import read_panel
-from ledgerfed.datasets.transit import load_transit
+from ledgerfed.data.datasets.transit import load_transit
+from ledgerfed.data.regression.basis import Basis
+from ledgerfed.data.series.panel import Panel
+from ledgerfed.data.series.split import split
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.exchange.basis import Basis
-from ledgerfed.forecasting.training.local import Reading, prepare
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.series.panel import Panel
-from ledgerfed.series.split import split
+from ledgerfed.tasks.forecast.model.training.local import Reading, prepare
 
 OF_TABLE: Final = "60,60,1"
 OF_STATION: Final = "60,60,365"

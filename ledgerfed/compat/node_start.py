@@ -27,21 +27,21 @@ from ledgerfed.membership.federation_file import (
     read_federation_file,
     write_federation_file,
 )
-from ledgerfed.network import peers_note
-from ledgerfed.network.peer import TCP, TLS, Peer
-from ledgerfed.node.reporting import Progress
+from ledgerfed.node.rounds.reporting import Progress
+from ledgerfed.node.runtime.members.roster import checked_members
+from ledgerfed.node.runtime.node import run_node
+from ledgerfed.node.runtime.node_setup import NodeSetup, Run
+from ledgerfed.node.runtime.storage import moving
+from ledgerfed.node.runtime.storage.directory import EARLIER, founded, held
+from ledgerfed.node.runtime.storage.first_directory import first_lock
+from ledgerfed.node.runtime.storage.workspace import connect
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.members.roster import checked_members
-from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.node_setup import NodeSetup, Run
-from ledgerfed.runtime.storage import moving
-from ledgerfed.runtime.storage.directory import EARLIER, founded, held
-from ledgerfed.runtime.storage.first_directory import first_lock
-from ledgerfed.runtime.storage.workspace import connect
 from ledgerfed.store import chain_place, open_store
 from ledgerfed.store.directory_version import MARKER
 from ledgerfed.store.workspace import DATABASE_FILE
+from ledgerfed.transport import peers_note
+from ledgerfed.transport.peer import TCP, TLS, Peer
 
 _COLOURS: Final = {"certified": "green", "reverted": "yellow", "trouble": "red", "chain away": "red"}
 

@@ -16,8 +16,8 @@ from ledgerfed.cli.signing import KEY_VARIABLE, open_signer
 from ledgerfed.compat.federation_options import DEFAULT_FEDERATION, DEFAULT_OWNER, HiddenPath, names_directory
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.node.runtime.storage.directory import KEY
 from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.runtime.storage.directory import KEY
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -39,7 +39,7 @@ class Sender:
     def connected(self) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
         """Yield what `runtime.members.owner.owned` yields for a node's directory."""
         from ledgerfed.membership.federation_file import read_federation_file
-        from ledgerfed.runtime.members.owner import owned_contract
+        from ledgerfed.node.runtime.members.owner import owned_contract
 
         file, signer = read_federation_file(self.federation), open_signer(self.keystore, self.password_file)
         with owned_contract(self.rpc, file, signer, self.directory) as ledger:

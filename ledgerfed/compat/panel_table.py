@@ -19,10 +19,10 @@ from pathlib import Path
 
 import numpy as np
 
+from ledgerfed.data.regression.basis import Basis
+from ledgerfed.data.series.arrays import Floats, Times
+from ledgerfed.data.series.panel import Modality, Panel
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.exchange.basis import Basis
-from ledgerfed.series.arrays import Floats, Times
-from ledgerfed.series.panel import Modality, Panel
 
 MAX_ROWS = 1 << 20
 

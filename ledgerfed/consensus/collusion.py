@@ -28,7 +28,7 @@ from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, lower_median
 COMMON = 3
 """The fewest updates that two scorers must agree on to be suspected."""
 BAND = 64
-"""Honest scorers come no closer than 1 / 26 of the spread (`studies/reputation.py`)."""
+"""Honest scorers come no closer than 1 / 26 of the spread (`experiments/reputation.py`)."""
 APART = 8
 
 ScoresByValidator = Mapping[int, int]

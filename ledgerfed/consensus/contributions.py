@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
-from ledgerfed.aggregation.space import expand
+from ledgerfed.consensus.aggregation.space import expand
 from ledgerfed.consensus.copies import Copied, Shown
 from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import Candidate, RoundInput

@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from ledgerfed.aggregation.space import Contribution
+from ledgerfed.consensus.aggregation.space import Contribution
 from ledgerfed.consensus.similarity import Alike
 
 

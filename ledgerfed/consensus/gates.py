@@ -18,8 +18,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import lru_cache
 
-from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.consensus.absence import absence
+from ledgerfed.consensus.aggregation.information import ExactInformation
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.copies import Copied
 from ledgerfed.consensus.draw import carried_measures, drawn

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sized
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from ledgerfed.aggregation.space import SPACES, Contribution, Space, expand
+from ledgerfed.consensus.aggregation.space import SPACES, Contribution, Space, expand
 from ledgerfed.consensus.authenticate import culprits
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig

@@ -17,9 +17,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from typing import Any
 
-from ledgerfed.aggregation import predictions
-from ledgerfed.aggregation.bounds import Flags, directions
-from ledgerfed.aggregation.information import (
+from ledgerfed.consensus.aggregation import predictions
+from ledgerfed.consensus.aggregation.bounds import Flags, directions
+from ledgerfed.consensus.aggregation.information import (
     PRODUCT_SCALE,
     ExactInformation,
     aligned,
@@ -27,7 +27,7 @@ from ledgerfed.aggregation.information import (
     distance,
     least_distances,
 )
-from ledgerfed.aggregation.predictions import ExactPredictions
+from ledgerfed.consensus.aggregation.predictions import ExactPredictions
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.fixedpoint import FixedVector

@@ -22,9 +22,9 @@ from ledgerfed.protocol.configuration import MAX_FORCE_WINDOW, FederationConfig
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
 from ledgerfed.protocol.predecessor import Predecessor
+from ledgerfed.protocol.replay import FederationState, apply
+from ledgerfed.protocol.replay.events import Certified, Disputed, EpochOpened, LedgerEvent
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
-from ledgerfed.replay import FederationState, apply
-from ledgerfed.replay.events import Certified, Disputed, EpochOpened, LedgerEvent
 
 Fetch = Callable[[bytes], bytes]
 """Returns bytes by their keccak-256."""

@@ -13,6 +13,7 @@ from collections.abc import Collection
 from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.scheme import sum_rules
+from ledgerfed.consensus.secagg import Terms
 from ledgerfed.consensus.secure.entries import Examined, bound_terms, examine
 from ledgerfed.consensus.secure.outcome import VerifiedSum, before_of, outcome_of
 from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
@@ -24,7 +25,6 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.manifest import Manifest, Outcome, Reason
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.secagg import Terms
 
 
 def batch_terms(

@@ -18,10 +18,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from ledgerfed.aggregation.information import ratio_cap
-from ledgerfed.aggregation.rules.weighing import weigh
-from ledgerfed.aggregation.whitened import damping, robust_centre
 from ledgerfed.consensus import reputation
+from ledgerfed.consensus.aggregation.information import ratio_cap
+from ledgerfed.consensus.aggregation.rules.weighing import weigh
+from ledgerfed.consensus.aggregation.whitened import damping, robust_centre
 from ledgerfed.consensus.round_input import Candidate, RoundInput, information_of, order_key
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.manifest import Verdict

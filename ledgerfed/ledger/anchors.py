@@ -22,10 +22,10 @@ from ledgerfed.ledger.outbox import Outbox
 from ledgerfed.ledger.reader import LOG_RANGE
 from ledgerfed.ledger.rpc import JsonRpc, data, quantity
 from ledgerfed.ledger.transactions import MinedTransaction
-from ledgerfed.outbox import OutboxStore
 from ledgerfed.protocol.anchor import Anchor, AnchorPlace
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.outbox import OutboxStore
 
 LOGGER: Final = bytes.fromhex("365f5f37365fa0")
 CREATION: Final = bytes.fromhex("66") + LOGGER + bytes.fromhex("5f5260076019f3")

@@ -13,8 +13,8 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
+from ledgerfed.protocol.replay.logs import LogLayout, log_layouts
 from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
-from ledgerfed.replay.logs import LogLayout, log_layouts
 
 ARTIFACT_NAME = "RoundLedger.json"
 

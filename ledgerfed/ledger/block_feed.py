@@ -21,8 +21,8 @@ from typing import Any, Final
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.ledger.endpoint import discreet
 from ledgerfed.ledger.rpc import quantity
-from ledgerfed.tunnel.address import CHAIN
-from ledgerfed.tunnel.session import session_at
+from ledgerfed.transport.tunnel.address import CHAIN
+from ledgerfed.transport.tunnel.session import session_at
 
 LIVE_SECONDS: Final = 1.5
 """Twice as long as the stream is ever silent."""

@@ -11,8 +11,8 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.abi import decode, encode
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.replay.logs import abi_type
 from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
-from ledgerfed.replay.logs import abi_type
 
 
 class TransactionKind(StrEnum):

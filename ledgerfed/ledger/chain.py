@@ -11,7 +11,7 @@ from ledgerfed.errors import ChainUnreachableError, ConfigurationError, NotFound
 from ledgerfed.ledger.lag import patiently
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.replay.events import BlockHeader
+from ledgerfed.protocol.replay.events import BlockHeader
 
 # The nodes of a simulation share a process and a chain: without the lock each would mine the missing blocks.
 _MINING = Lock()

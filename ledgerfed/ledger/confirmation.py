@@ -15,7 +15,7 @@ from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import RpcError
 from ledgerfed.ledger.views import Standing
 from ledgerfed.protocol.hashing import EMPTY, to_hex
-from ledgerfed.replay import FederationState
+from ledgerfed.protocol.replay import FederationState
 
 
 class MissingEventsError(VerificationError):

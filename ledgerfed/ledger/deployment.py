@@ -44,7 +44,7 @@ from ledgerfed.ledger.views import NOBODY
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.federation import Federation, require_address
 from ledgerfed.protocol.hashing import keccak, require_hash, to_hex, word
-from ledgerfed.replay.events import Place
+from ledgerfed.protocol.replay.events import Place
 
 KEPT = "deployments.sent"
 """The name of the file in a member's directory that lists the deployments it has sent."""

@@ -27,7 +27,7 @@ from ledgerfed.errors import (
     shown_url,
     without_secrets,
 )
-from ledgerfed.pins import split_pin
+from ledgerfed.transport.pins import split_pin
 
 _SCHEMES: Final = ("http://", "https://", "ws://", "wss://")
 _LOGGERS: Final = (

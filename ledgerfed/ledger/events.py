@@ -10,7 +10,7 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.abi import decode
 from ledgerfed.ledger.artifact import event_layouts
 from ledgerfed.ledger.rpc import data, quantity
-from ledgerfed.replay.events import Certified, LedgerEvent, Place
+from ledgerfed.protocol.replay.events import Certified, LedgerEvent, Place
 
 
 def decode_events(

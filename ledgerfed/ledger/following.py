@@ -13,7 +13,7 @@ from typing import Final
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.ledger.lag import patiently
 from ledgerfed.ledger.reader import LedgerReader
-from ledgerfed.replay.events import BlockHeader, LedgerEvent
+from ledgerfed.protocol.replay.events import BlockHeader, LedgerEvent
 
 Block = tuple[BlockHeader, tuple[LedgerEvent, ...]]
 NEWEST: Final = 8

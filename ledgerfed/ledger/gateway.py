@@ -17,10 +17,10 @@ from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.ledger.views import read_views, require_round_ledger, state_of
-from ledgerfed.outbox import OutboxEntry, OutboxStore
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.outbox import OutboxEntry, OutboxStore
 from ledgerfed.protocol.typed_data import change_digest, owner_digest
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 

@@ -12,7 +12,7 @@ from typing import Any, Final, TypeVar
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
-from ledgerfed.replay.events import BlockHeader
+from ledgerfed.protocol.replay.events import BlockHeader
 
 BRIEFLY: Final = (0.0, 0.05, 0.2)
 """The pauses in seconds of a reader that will look again anyway."""

@@ -38,7 +38,7 @@ from ledgerfed.errors import (
 )
 from ledgerfed.ledger.endpoint import discreet
 from ledgerfed.ledger.rpc_errors import NoAnswerError, RequestRefusedError, error_in, number_in
-from ledgerfed.tunnel.failures import DialError
+from ledgerfed.transport.tunnel.failures import DialError
 
 LONGEST_WAIT: Final = 120.0
 """A call fails at once if `Retry-After` asks for more."""

@@ -54,9 +54,9 @@ from ledgerfed.ledger.transactions import (
     transmit,
     why_reverted,
 )
-from ledgerfed.outbox import OutboxEntry, OutboxState, OutboxStore
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.outbox import OutboxEntry, OutboxState, OutboxStore
 
 RECEIPT_TIMEOUT = 60.0
 POLL_INTERVAL = 0.05

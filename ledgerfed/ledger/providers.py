@@ -17,9 +17,9 @@ from web3.providers.ipc import PersistentSocket
 from web3.types import RPCEndpoint
 
 from ledgerfed.ledger.endpoint import is_socket
-from ledgerfed.pins import tls_context, usable_proxy_for
-from ledgerfed.tunnel.address import CHAIN, is_tunnelled
-from ledgerfed.tunnel.session import session_at
+from ledgerfed.transport.pins import tls_context, usable_proxy_for
+from ledgerfed.transport.tunnel.address import CHAIN, is_tunnelled
+from ledgerfed.transport.tunnel.session import session_at
 
 CONNECT_SECONDS: Final = 5.0
 """A machine that is switched off refuses no connection; the next endpoint should not wait long for that."""

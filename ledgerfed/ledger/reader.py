@@ -29,8 +29,8 @@ from ledgerfed.ledger.views import (
 )
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.replay.events import BlockHeader, LedgerEvent
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
-from ledgerfed.replay.events import BlockHeader, LedgerEvent
 
 LOG_RANGE = 2_000
 """The most blocks in one request for logs; fewer once an endpoint has refused that."""

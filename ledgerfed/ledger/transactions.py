@@ -13,7 +13,7 @@ from ledgerfed.ledger.fees import Fees
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity, reverted
 from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.replay.certificates import signatures_of
+from ledgerfed.protocol.replay.certificates import signatures_of
 
 TRANSACTION_GAS_CAP = 1 << 24
 """The highest gas limit of a transaction since Osaka (EIP-7825)."""

@@ -30,7 +30,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.hashing import Hash
 from ledgerfed.protocol.privacy import readers_among
-from ledgerfed.replay.epochs import Epoch
+from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.store.lock import locked
 
 FILE, LOCK = "terms.json", "terms.lock"

@@ -74,7 +74,7 @@ def modality_reads(encodings: Iterable[Encoding]) -> tuple[Read, ...]:
 
 def columns_read(encoding: Encoding) -> tuple[str, ...]:
     """Return the columns, codes and channels that a modality is read for."""
-    from ledgerfed.modalities.named import named_in  # not at a node's start
+    from ledgerfed.data.modalities.named import named_in  # not at a node's start
 
     age = ["the date of birth, for the age"] if encoding.settings.get("age") else []
     return *named_in(encoding.settings), *age

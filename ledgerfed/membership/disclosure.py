@@ -9,8 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.measures.study_words import release_in_words
-from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.analysis_plan import AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
 from ledgerfed.protocol.risk_basis import read_risk_basis

@@ -5,7 +5,8 @@ Rules:
 - with secure sums, up to seven members are all holders. Among more the committee keeps its size, and the
   least number of members in a sum never falls by itself;
 - two or three members name rules 7, and keep them if more join. Their secure sums have all of them;
-- under the scheme `sum` stakes follow `membership.stakes`, and f stays below half the members in a sum;
+- under the scheme `sum` stakes follow `membership.declared_sizes`, and f stays below half the members in a
+  sum;
 - a member of a network that leaves loses its agreed size, and a new key keeps it;
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
@@ -21,17 +22,17 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
+from ledgerfed.membership.declared_sizes import agreed_sizes, stakes_among, with_roster, with_sizes
 from ledgerfed.membership.defaults import MAX_COMMITTEE, rules_among
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_defaults import HOLDERS
-from ledgerfed.membership.stakes import agreed_sizes, stakes_among, with_roster, with_sizes
 from ledgerfed.membership.task import task_of_federation
-from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR, faults_among
 from ledgerfed.released import keep_released
+from ledgerfed.transport import Peer
 
 _INVITE: Final = "let another one join first (`ledgerfed invite`)"
 

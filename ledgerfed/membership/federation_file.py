@@ -16,8 +16,6 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import write_whole
-from ledgerfed.network import Peer
-from ledgerfed.network.peer import link_url
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical, rows
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
@@ -26,9 +24,11 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, require_hash, require_range, to_hex
 from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
+from ledgerfed.transport import Peer
+from ledgerfed.transport.peer import link_url
 
 if TYPE_CHECKING:
-    from ledgerfed.network.node_transport import NodeTransport
+    from ledgerfed.transport.node_transport import NodeTransport
 
 FOUNDED = names.FOUNDED
 """Its name in a node's directory."""

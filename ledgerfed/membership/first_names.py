@@ -9,8 +9,8 @@ import re
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.settings import LONGEST
-from ledgerfed.tables.source import Source
 
 COMMON: Final = frozenset(
     (

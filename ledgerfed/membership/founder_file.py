@@ -10,6 +10,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.modality_tables import (
     ModalitySettings,
@@ -21,13 +22,12 @@ from ledgerfed.membership.own_port import ONE, THREE, OwnPorts
 from ledgerfed.membership.secure_settings import AUTO, SecureSettings, mode_of
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS
-from ledgerfed.network import Links
-from ledgerfed.network.peer import is_loopback
 from ledgerfed.options import settings_of
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import task_in_settings
-from ledgerfed.tables.source import Source
-from ledgerfed.tunnel.address import PREFIX
+from ledgerfed.transport import Links
+from ledgerfed.transport.peer import is_loopback
+from ledgerfed.transport.tunnel.address import PREFIX
 
 NO_TABLE: Final = Source("")
 """The source of a member whose own code reads its data."""

@@ -23,13 +23,13 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError, VerificationError, shown_url
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import canonical_json, fields, parse_canonical
 from ledgerfed.protocol.document import unset
 from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.signature import require_signer
+from ledgerfed.transport import Peer
 
 MARK: Final = "lf1."
 _DOORS_MARK: Final = "for-newer-ledgerfed."

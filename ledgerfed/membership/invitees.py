@@ -16,9 +16,9 @@ from typing import Any, Final
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.invitation import SECRET_BYTES, Invitation, node_document, read_node
-from ledgerfed.network import Peer
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.lock import locked
+from ledgerfed.transport import Peer
 
 FILE: Final = "guests.json"
 

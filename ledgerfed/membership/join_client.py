@@ -20,6 +20,7 @@ from ledgerfed.errors import (
     WaitTimeoutError,
     WrongServerError,
 )
+from ledgerfed.membership.declared_sizes import FixedStake
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, read_answer, write_question
 from ledgerfed.membership.join_server import (
@@ -34,16 +35,15 @@ from ledgerfed.membership.join_server import (
     TOKEN_HEADER,
 )
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.stakes import FixedStake
 from ledgerfed.membership.task import settings_class
-from ledgerfed.network import MAX_MESSAGE_BYTES
-from ledgerfed.pins import split_pin
 from ledgerfed.protocol.canonical import fields
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
-from ledgerfed.tunnel.address import DOOR
-from ledgerfed.tunnel.failures import Cause, DialError
-from ledgerfed.tunnel.session import session_at
+from ledgerfed.transport import MAX_MESSAGE_BYTES
+from ledgerfed.transport.pins import split_pin
+from ledgerfed.transport.tunnel.address import DOOR
+from ledgerfed.transport.tunnel.failures import Cause, DialError
+from ledgerfed.transport.tunnel.session import session_at
 
 ANSWER_SECONDS: Final = 10.0
 

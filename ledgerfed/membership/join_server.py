@@ -22,20 +22,20 @@ from starlette.routing import Route
 from ledgerfed.errors import LedgerFedError, VerificationError, WrongServerError
 from ledgerfed.ledger.endpoint import endpoints, for_partners
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.membership.door_notices import DoorNotice
+from ledgerfed.membership.declared_sizes import FixedStake
+from ledgerfed.membership.endpoint_notices import DoorNotice
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, token_of, write_answer
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.stakes import FixedStake
-from ledgerfed.network.peer import twin_at
-from ledgerfed.network.web_server import listen, web_server
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
-from ledgerfed.tunnel.address import DOOR
-from ledgerfed.tunnel.failures import DialError
-from ledgerfed.tunnel.services import Key
-from ledgerfed.tunnel.session import session_at
+from ledgerfed.transport.peer import twin_at
+from ledgerfed.transport.tunnel.address import DOOR
+from ledgerfed.transport.tunnel.failures import DialError
+from ledgerfed.transport.tunnel.services import Key
+from ledgerfed.transport.tunnel.session import session_at
+from ledgerfed.transport.web_server import listen, web_server
 
 PATH, NODE_PATH = "/v1/join", "/v1/node"
 LISTS_HEADER, TOKEN_HEADER = "Ledgerfed-Lists", "Ledgerfed-Token"

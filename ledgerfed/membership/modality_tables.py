@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Encoding
-from ledgerfed.tables.source import Source
 
 Places = Mapping[str, str]
 """Maps the name of a modality to a member's own file, or database URL."""

@@ -23,12 +23,12 @@ from ledgerfed.membership.federation_file import FederationFile, is_name
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.network_sizes import change_in_words
 from ledgerfed.membership.owner_limits import needs_quorum
-from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import document_hash
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.hashing import MemberIndex, to_hex
-from ledgerfed.replay import FederationState
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.transport import Peer
 
 RENOUNCED: Final = "the owner has asked for it, so the committee's running nodes vote by themselves"
 

@@ -1,6 +1,6 @@
 """The agreed sizes in a network's federation file: how a member checks them, and how a vote changes them.
 
-`membership.stakes` has the rules from joining to leaving.
+`membership.declared_sizes` has the rules from joining to leaving.
 
 Internal: it may change in any release.
 """
@@ -11,7 +11,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.measures.network_sizes import (
+from ledgerfed.membership.declared_sizes import agreed_sizes, with_sizes
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.size_notes import (
     NO_SIZE,
     MemberSize,
     giants_in_words,
@@ -20,8 +22,6 @@ from ledgerfed.measures.network_sizes import (
     sizes_listed,
     vote_for,
 )
-from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.stakes import agreed_sizes, with_sizes
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.sizes import founding_sizes, require_size
 from ledgerfed.protocol.totals import Stake

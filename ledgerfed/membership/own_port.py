@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.network.peer import require_peer_url
-from ledgerfed.tunnel.address import PREFIX
+from ledgerfed.transport.peer import require_peer_url
+from ledgerfed.transport.tunnel.address import PREFIX
 
 ONE, THREE, AUTO = 1, 3, "auto"
 FILES: Final = ("certificate", "certificate_key")

@@ -23,8 +23,8 @@ from ledgerfed.protocol.canonical import document_hash
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.released import keep_released
-from ledgerfed.replay.epochs import Epoch
 
 
 def needs_quorum(before: FederationFile, after: FederationFile) -> bool:

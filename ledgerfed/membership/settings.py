@@ -9,11 +9,11 @@ from dataclasses import MISSING, dataclass, fields, replace
 from math import ceil
 from typing import Any, ClassVar, Final, Self
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, shown_url
 from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.document import Record, field_names, plain, without_unset
 from ledgerfed.protocol.hashing import require_range
@@ -21,7 +21,7 @@ from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.protocol.task import IMPLIED, TaskId, task_in_settings
 from ledgerfed.protocol.versions import RULES_7
 from ledgerfed.released import keep_released
-from ledgerfed.tables.source import Source
+from ledgerfed.transport.links import DEGREE, FULL, Links
 
 FEWEST_MEMBERS: Final = 2
 """Two or three tolerate no faulty member (`protocol.small_federation`)."""

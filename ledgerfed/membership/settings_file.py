@@ -31,12 +31,12 @@ from ledgerfed.membership.secure_settings import AUTO, SETTINGS, SecureSettings
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS, valid_source
 from ledgerfed.membership.task import TaskSettings, load_task
-from ledgerfed.network.links import contact
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.released import keep_released
-from ledgerfed.tunnel.address import usual_contact
+from ledgerfed.transport.links import contact
+from ledgerfed.transport.tunnel.address import usual_contact
 
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
 _OF_EVERY_TASK: Final = (

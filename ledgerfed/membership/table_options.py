@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.released import keep_released
-from ledgerfed.tables.source import Source
 
 OF_SERIES: Final = ("sheet", "freq", "agg", "timezone", "country")
 """The fields of a `Source` that only series use."""

@@ -19,9 +19,9 @@ from ledgerfed.membership.epochs import change_to
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.motions import Admission, Motion, identity, is_up_to_owner, next_step
 from ledgerfed.protocol.change import MAX_ENTRIES, Change
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.epochs import require_applicable
 from ledgerfed.protocol.signature import recover_address
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.epochs import require_applicable
 
 OBSTACLES: Final = (ConflictError, InvalidValueError, VerificationError)
 """What a motion raises that cannot be carried out as things are."""

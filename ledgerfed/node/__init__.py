@@ -1,21 +1,8 @@
-"""The program of one member's node: training, validating and relaying."""
+"""A member's node: `training` gives a round its part, `rounds` plays it, and `runtime` runs the processes.
 
-from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
-from ledgerfed.node.agent import NodeAgent, run_rounds
-from ledgerfed.node.context import Ports
-from ledgerfed.node.reporting import Progress
-from ledgerfed.node.service import NodeService
+`simulation` plays any task's rounds on one machine. None of them imports a task.
+"""
+
 from ledgerfed.released import keep_released
-
-__all__ = [
-    "FederationFile",
-    "NodeAgent",
-    "NodeService",
-    "Ports",
-    "Progress",
-    "read_federation_file",
-    "run_rounds",
-    "write_federation_file",
-]
 
 keep_released(__name__)

@@ -355,3 +355,11 @@ def _integer(text: object) -> int | None:
     if not isinstance(text, str) or not _INTEGER.fullmatch(text):
         raise InvalidValueError(f'millionths are written as a text such as "-2500000", got {text!r:.80}')
     return int(text)
+
+
+def release_in_words(plan: AnalysisPlan) -> str:
+    """Return a plan's rule for what is released."""
+    redacted = f"counts below {plan.min_cell} are redacted" if plan.min_cell > 1 else "no count is redacted"
+    step = plan.round_to or ROUND_TO
+    rounded = f"counts are rounded to {step}" if step > 1 else "none is rounded"
+    return f"in what is released, {redacted} (min_cell), and {rounded} (round_to)"

@@ -90,9 +90,9 @@ class RiskBasis(Document):
     behind any change of it, stand at least `min_events` events and as many non-events, each from at least
     `min_units` patients or machines.
 
-    With `knots`, in eighths of the horizon, the hazard depends on the time since entry (`risk.baseline`).
-    `intervals` then counts all intercepts: one for each knot, and three more if the horizon's four intervals
-    have their own.
+    With `knots`, in eighths of the horizon, the hazard depends on the time since entry
+    (`risk.model.baseline`). `intervals` then counts all intercepts: one for each knot, and three more if the
+    horizon's four intervals have their own.
     """
 
     CONSTANTS: ClassVar = {"task": "risk"}

@@ -15,8 +15,8 @@ from sqlalchemy import Connection, Row, case, func, insert, select, update
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.replay.events import BlockHeader, LedgerEvent, Place, arguments_of, make_event
 from ledgerfed.protocol.versions import CONTRACT, CONTRACTS, NEWEST_CONTRACT, Contract
-from ledgerfed.replay.events import BlockHeader, LedgerEvent, Place, arguments_of, make_event
 from ledgerfed.store.database import insert_new
 from ledgerfed.store.records import Checkpoint, FederationRecord
 from ledgerfed.store.tables import audit_trail, blocks, chain_events, checkpoints, federations

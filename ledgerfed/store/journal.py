@@ -22,7 +22,7 @@ class Restored:
     """Says that a journal comes from a backup.
 
     `round` was the current round when its node started again; `with_chain`: the chain was restored too.
-    `number` counts the restores. `node.restore_mark` says which contract's round that is.
+    `number` counts the restores. `node.rounds.restore_mark` says which contract's round that is.
     """
 
     round: int

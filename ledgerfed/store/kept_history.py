@@ -19,7 +19,7 @@ from typing import Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay.events import BlockHeader, LedgerEvent, Place, arguments_of, make_event
+from ledgerfed.protocol.replay.events import BlockHeader, LedgerEvent, Place, arguments_of, make_event
 
 FILE: Final = "history.cache"
 _FORMAT: Final = b"ledgerfed-history-cache-1"

@@ -19,9 +19,9 @@ from typing import Final
 
 from ledgerfed.errors import StoreError
 from ledgerfed.files import sync_file, write_whole
-from ledgerfed.measures.round_metrics import STAGES, RoundMetrics, encodable, in_json
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.versions import Format
+from ledgerfed.store.round_metrics import STAGES, RoundMetrics, encodable, in_json
 
 METRICS: Final = "metrics.jsonl"
 FORMAT: Final = Format("metrics", 1)

@@ -1,4 +1,4 @@
-"""Stores transactions before they are sent to the chain, as `ledgerfed.outbox.OutboxStore` demands."""
+"""Stores transactions before they are sent to the chain, as `protocol.outbox.OutboxStore` demands."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 from sqlalchemy import ColumnElement, Select, and_, bindparam, select, text, update
 
 from ledgerfed.errors import ConflictError
-from ledgerfed.outbox import OutboxEntry, OutboxState
+from ledgerfed.protocol.outbox import OutboxEntry, OutboxState
 from ledgerfed.store.database import Database, insert_new
 from ledgerfed.store.lock import locked
 from ledgerfed.store.tables import outbox

@@ -9,7 +9,7 @@ from typing import Final
 
 from sqlalchemy import Connection
 
-from ledgerfed.replay import FederationState, apply
+from ledgerfed.protocol.replay import FederationState, apply
 from ledgerfed.store.chain_log import canonical_block, canonical_events
 from ledgerfed.store.records import Checkpoint, FederationRecord
 

@@ -37,10 +37,10 @@ from sqlalchemy import (
 )
 from sqlalchemy.types import TypeEngine
 
-from ledgerfed.outbox import OutboxEntry
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.hashing import Address, Hash
-from ledgerfed.replay.events import BlockHeader
+from ledgerfed.protocol.outbox import OutboxEntry
+from ledgerfed.protocol.replay.events import BlockHeader
 from ledgerfed.store import records
 
 metadata = MetaData(

@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.protocol.task import RISK
-from ledgerfed.runtime.progress import Reporter
 from ledgerfed.tasks.risk.member import RiskMember, require_risk_node
 
 if TYPE_CHECKING:

@@ -20,16 +20,16 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any, Final
 
+from ledgerfed.data.modalities.same_ids import plain
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.membership.data_use import KnownBy
 from ledgerfed.membership.federation_file import FOUNDED
-from ledgerfed.modalities.same_ids import plain
+from ledgerfed.node.runtime.progress import CallbackReporter, Reporter
+from ledgerfed.node.runtime.storage import member_record
+from ledgerfed.node.runtime.storage.withdrawal_record import add_to_record, read_record
+from ledgerfed.node.runtime.studies.overlap import SiteStudy, Standing, recorded_ids, site_studies
+from ledgerfed.node.runtime.studies.site_view import present_patients
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
-from ledgerfed.runtime.progress import CallbackReporter, Reporter
-from ledgerfed.runtime.storage import member_record
-from ledgerfed.runtime.storage.withdrawal_record import add_to_record, read_record
-from ledgerfed.runtime.studies.overlap import SiteStudy, Standing, recorded_ids, site_studies
-from ledgerfed.runtime.studies.site_view import present_patients
 from ledgerfed.store.study_folders import consortium_home, study_folders
 from ledgerfed.tasks.products import product_in
 from ledgerfed.tasks.withdrawal import WAIT_SECONDS, State, Withdrawal, remedy_of, units_of
@@ -95,7 +95,7 @@ class SiteWithdrawal:
 
 def has_studies(directory: Path) -> bool:
     """Return whether a directory is a consortium's that knows a proposal, or has no study of its own."""
-    from ledgerfed.runtime.studies.choosing import is_bare
+    from ledgerfed.node.runtime.studies.choosing import is_bare
 
     return bool(study_folders(directory)) or is_bare(directory)
 

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.patient_list import id_column, ids_in, row_digests
+from ledgerfed.data.modalities.same_ids import spellings
+from ledgerfed.data.tables.read import read_table
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.data_use import KnownBy, Patients
-from ledgerfed.modalities.labels import counted
-from ledgerfed.modalities.patient_list import id_column, ids_in, row_digests
-from ledgerfed.modalities.same_ids import spellings
-from ledgerfed.tables.read import read_table
-from ledgerfed.tables.source import Source
 
 
 def table_patients(source: Source, own_headings: Sequence[str] = ()) -> Patients:

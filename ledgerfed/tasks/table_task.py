@@ -8,17 +8,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import FounderFile
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import PRICE, PRICE_OF_DESCENT, promises
 from ledgerfed.membership.settings import Settings
+from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import NETWORK
-from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
-from ledgerfed.tables.source import Source
 
 
 def require_no_client(file: FounderFile) -> None:

@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.federations.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
-from ledgerfed.observer import Finality, Observer, observe
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.store import BlobStore, Store, open_store
+from ledgerfed.store.indexer import Finality, Observer, observe
 
 
 @dataclass

@@ -17,9 +17,9 @@ from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages import contexts
 from ledgerfed_api.pages.figures import Axis, Curve, figure
 from ledgerfed_api.readers import admit
-from support.forecasting_member import KNOWN, NAMES, forecasting_member, note_peers, visits
-from support.risk_walk import converged_walk, index
-from support.simulated_federation import SimulatedFederation
+from support.federations.simulated_federation import SimulatedFederation
+from support.forecast.forecasting_member import KNOWN, NAMES, forecasting_member, note_peers, visits
+from support.histories.risk_walk import converged_walk, index
 
 from ledgerfed.store import open_store
 

@@ -14,16 +14,16 @@ import pytest
 from ledgerfed_api import Settings, create_app
 from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.remote.webelement import WebElement
-from support.browser import Browser, browsing
-from support.forecasting_member import NAMES, forecasting_member, index_anew, note_peers
-from support.risk_walk import converged_walk, index
-from support.simulated_federation import SimulatedFederation
-from support.waiting import PATIENCE, until
+from support.federations.simulated_federation import SimulatedFederation
+from support.forecast.forecasting_member import NAMES, forecasting_member, index_anew, note_peers
+from support.harness.browser import Browser, browsing
+from support.harness.waiting import PATIENCE, until
+from support.histories.risk_walk import converged_walk, index
 
-from ledgerfed.network.web_server import web_server
-from ledgerfed.runtime.chain.watch import ChainSight
-from ledgerfed.runtime.health.standing import LedgerSummary
+from ledgerfed.node.runtime.chain.watch import ChainSight
+from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.store import Store, open_store
+from ledgerfed.transport.web_server import web_server
 
 pytestmark = pytest.mark.slow
 PAGES = ("/", "/history", "/peers", "/members/1", "/search?q=th", "/search?q=zz", "/rounds/999", "/docs")

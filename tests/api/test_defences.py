@@ -11,8 +11,8 @@ from html import unescape
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.node_processes import called
-from support.risk_walk import NAMES, RiskWalk, index
+from support.harness.node_processes import called
+from support.histories.risk_walk import NAMES, RiskWalk, index
 
 import ledgerfed as lf
 from ledgerfed.audit.bundle import write_bundle

@@ -17,20 +17,20 @@ import pandas as pd
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.node_processes import called
-from support.proved_walk import ProvedWalk
-from support.risk_walk import FLIPS, NAMES, index
-from support.second_verifier import verify_bundle
+from support.harness.node_processes import called
+from support.histories.proved_walk import ProvedWalk
+from support.histories.risk_walk import FLIPS, NAMES, index
+from support.histories.second_verifier import verify_bundle
 
 import ledgerfed as lf
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.page import report_page
 from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.audit.provenance import lineage
+from ledgerfed.audit.results.descent_progress import FitProgress
+from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import NotFoundError
-from ledgerfed.measures.descent_progress import FitProgress
-from ledgerfed.measures.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.store import open_store
 from ledgerfed.tasks.risk.record import RiskRecord
 

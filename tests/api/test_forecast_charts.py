@@ -5,9 +5,9 @@ import pandas as pd
 import pytest
 from ledgerfed_api.pages.forecasts import shown_series
 
-from ledgerfed.series import Panel
-from ledgerfed.series.frequency import DAY, HOUR, Frequency, Rule
-from ledgerfed.series.zones import Zone
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.frequency import DAY, HOUR, Frequency, Rule
+from ledgerfed.data.series.zones import Zone
 
 
 def shown(frequency, first, zone=None, h=2):

@@ -11,14 +11,14 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app, own_forecasts
 from ledgerfed_api.pages.forecast_schemas import Forecasts
 from ledgerfed_api.readers import admit
-from support.forecasting_member import forecasting_member
-from support.node_processes import called
+from support.forecast.forecasting_member import forecasting_member
+from support.harness.node_processes import called
 
-from ledgerfed.forecasting.accuracy import newest_forecasts
+from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
 from ledgerfed.tasks.forecast.member import Member
+from ledgerfed.tasks.forecast.model.accuracy import newest_forecasts
 
 
 @pytest.fixture(scope="module")
@@ -164,7 +164,7 @@ def test_paging_fits_nothing_and_does_not_mix_two_forecasts(client, no_fit, monk
     assert (first.json()["notes"], len(first.json()["forecasts"])) == ([], 1)
     assert "Ignored-Parameters" not in first.headers
     newer = newest_forecasts(home).assign(ledgerfed=0.0)
-    monkeypatch.setattr("ledgerfed.forecasting.accuracy.newest_forecasts", lambda _: newer)
+    monkeypatch.setattr("ledgerfed.tasks.forecast.model.accuracy.newest_forecasts", lambda _: newer)
     assert client.get(first.json()["next"]).status_code == 410
 
 

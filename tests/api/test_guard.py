@@ -13,8 +13,8 @@ from ledgerfed_api import Settings, accounts
 from ledgerfed_api.guard import is_open
 from ledgerfed_api.readers import admit, dismiss
 from pydantic import ValidationError
-from support.api_server import online
-from support.waiting import PATIENCE
+from support.harness.api_server import online
+from support.harness.waiting import PATIENCE
 
 from ledgerfed.store.privacy import keep_private
 

@@ -11,16 +11,16 @@ from unittest.mock import Mock
 
 import pytest
 from sqlalchemy import text
-from support.simulated_federation import write_names
+from support.federations.simulated_federation import write_names
 
 from ledgerfed.errors import ChainAwayError, ConflictError
-from ledgerfed.network.peers_note import FILE
+from ledgerfed.node.runtime.chain.watch import ChainWatch
+from ledgerfed.node.runtime.health import concerns
+from ledgerfed.node.runtime.health.balances import Balances
+from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.runtime.chain.watch import ChainWatch
-from ledgerfed.runtime.health import concerns
-from ledgerfed.runtime.health.balances import Balances
-from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.store.privacy import keep_private
+from ledgerfed.transport.peers_note import FILE
 
 
 def test_a_server_that_has_caught_up_is_ready(served) -> None:

@@ -5,7 +5,7 @@ import shutil
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.risk_walk import converged_walk, index
+from support.histories.risk_walk import converged_walk, index
 
 from ledgerfed.store import open_store
 

@@ -9,10 +9,10 @@ import httpx
 import pandas as pd
 import pytest
 from selenium.webdriver.remote.webelement import WebElement
-from support.browser import Browser, browsing
-from support.node_processes import called
-from support.tutorial_federation import clinics, visits
-from support.waiting import PATIENCE, until
+from support.federations.tutorial_federation import clinics, visits
+from support.harness.browser import Browser, browsing
+from support.harness.node_processes import called
+from support.harness.waiting import PATIENCE, until
 
 pytestmark = pytest.mark.slow
 PAGES = ("/", "/forecasts", "/history", "/peers", "/rounds", "/rounds/1", "/members/1", "/trail", "/docs")

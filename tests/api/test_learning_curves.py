@@ -16,10 +16,10 @@ from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages.words import shown_verdict
 from ledgerfed_api.readers import ReaderScope, admit
 from prometheus_client.parser import text_string_to_metric_families
-from support.network_walk import FLIPS, NAMES, NetworkWalk, trained_walk
-from support.node_processes import called
-from support.reported_metrics import HOSTILE, awkward, report, reporting_member
-from support.served_studies import HERE, on_paper, propose, start
+from support.federations.served_studies import HERE, on_paper, propose, start
+from support.harness.node_processes import called
+from support.histories.network_walk import FLIPS, NAMES, NetworkWalk, trained_walk
+from support.network.reported_metrics import HOSTILE, awkward, report, reporting_member
 
 import ledgerfed as lf
 from ledgerfed.protocol.hashing import to_hex
@@ -154,7 +154,7 @@ def test_a_studys_metrics_go_only_to_keys_for_that_study(tmp_path, walk):
         name: admit(sites.home(HERE), name, ReaderScope(frozenset({name}))) for name in ("digits", "other")
     }
     with TestClient(create_app(Settings(workspace=sites.home(HERE))), **AT_HOME) as home:
-        assert "/studies/digits/history#curves" in home.get("/studies/digits").text
+        assert "/studies/digits/history#curves" in home.get("/experiments/digits").text
         assert "accuracy in each round" in charts(home.get("/studies/digits/overview"))
         for path in ("/metrics", "/studies/digits/metrics"):
             assert gauges(home.get(path, headers=bearer(keys["digits"])))["digits", "North", "fit", "loss"]

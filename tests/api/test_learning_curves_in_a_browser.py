@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 
 import pytest
-from support.api_server import online
-from support.browser import browsing
-from support.network_walk import trained_walk
-from support.reported_metrics import awkward, report, reporting_member
+from support.harness.api_server import online
+from support.harness.browser import browsing
+from support.histories.network_walk import trained_walk
+from support.network.reported_metrics import awkward, report, reporting_member
 
 pytestmark = pytest.mark.slow
 DRAWN = "return [...document.querySelectorAll('figure[data-chart]')].map(one => one.chart?.plot?.width > 0)"

@@ -14,16 +14,16 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.routes.risks import EXAMPLE
-from support.network_walk import FLIPS, LATE, NetworkWalk, trained_walk
+from support.histories.network_walk import FLIPS, LATE, NetworkWalk, trained_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.networks import NO_GOSSIP, NO_TRAINING
 from ledgerfed.audit.verify import verify_bundle
-from ledgerfed.neural.export import write_safetensors
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.store import open_store
+from ledgerfed.tasks.network.clients.export import write_safetensors
 
 OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift|new rows|hold-out|own tables", re.IGNORECASE)
 QUERIES = {"inclusion": "?round=1&node=0", "exclusion": "?round=1&node=6", "reputation": "?round=1&node=0"}

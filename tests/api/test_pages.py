@@ -18,14 +18,14 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages.words import next_step
 from ledgerfed_api.routes.live import Bell, _look
-from support.node_processes import called
-from support.simulated_federation import write_names
-from support.waiting import PATIENCE, until
+from support.federations.simulated_federation import write_names
+from support.harness.node_processes import called
+from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.errors import ChainUnreachableError
-from ledgerfed.network.web_server import web_server
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord
+from ledgerfed.transport.web_server import web_server
 
 NAMES = ("North", "West <b>&</b> Co", "East", "South")
 

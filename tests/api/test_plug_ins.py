@@ -10,16 +10,16 @@ from ledgerfed_api import Settings, create_app
 from ledgerfed_api.present import COLUMN_NAMES, TASKS
 from ledgerfed_api.risk_figures import NO_RISK_MODEL
 from ledgerfed_api.routes.risks import EXAMPLE
-from support.plug_in_walks import NOT_VERIFIED, OF_BUILT_IN_TASKS, WALKS, loaded_tasks, plug_in_walk
-from support.simulated_federation import FIRST_BLOCK
+from support.federations.simulated_federation import FIRST_BLOCK
+from support.histories.plug_in_walks import NOT_VERIFIED, OF_BUILT_IN_TASKS, WALKS, loaded_tasks, plug_in_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, Peer, write_federation_file
-from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import BUILT_IN, RISK
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.store import open_store
+from ledgerfed.store.indexer import Finality, observe
 
 REFUSED = "this federation runs the plug-in task toy 1, so ledgerfed has no forecasts or risks"
 OF_A_RISK_MODEL = ("rounds/2/coefficients", "rounds/2/validation", "rounds/2/modalities", "convergence")

@@ -8,10 +8,10 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import admit
-from support.node_processes import called
-from support.shown_studies import ANALYSES, index, study_of, walk_of
+from support.harness.node_processes import called
+from support.statistics.shown_studies import ANALYSES, index, study_of, walk_of
 
-from ledgerfed.measures.study_text import NOT_FOR_PUBLICATION, RELEASED
+from ledgerfed.audit.results.study_text import NOT_FOR_PUBLICATION, RELEASED
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.store.privacy import keep_private

@@ -11,7 +11,7 @@ import polars as pl
 import pytest
 from ledgerfed_api.routes import trail
 from sqlalchemy import delete
-from support.simulated_federation import write_names
+from support.federations.simulated_federation import write_names
 
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.merkle import verify_inclusion

@@ -11,9 +11,9 @@ from urllib.parse import quote
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.plan_walk import PlanWalk, plan_config
-from support.plug_in_walks import loaded_tasks
-from support.shown_studies import (
+from support.histories.plan_walk import PlanWalk, plan_config
+from support.histories.plug_in_walks import loaded_tasks
+from support.statistics.shown_studies import (
     ANALYSES,
     HOSTILE_NAMES,
     MARKUP,
@@ -26,11 +26,11 @@ from support.shown_studies import (
     walk_of,
 )
 
-from ledgerfed.measures.study_csv import csv_of
-from ledgerfed.network.peers_note import FILE
+from ledgerfed.audit.results.study_csv import csv_of
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.replay.words import namer
+from ledgerfed.transport.peers_note import FILE
 
 PAGES = ("/", "/results", "/history", "/rounds", "/rounds/0", "/rounds/1", "/members/1", "/trail")
 OF_TRAINING = re.compile(

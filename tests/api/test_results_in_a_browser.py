@@ -3,9 +3,9 @@
 import shutil
 
 import pytest
-from support.api_server import online
-from support.browser import browsing
-from support.shown_studies import HOSTILE_NAMES, NAMES, finished_walk, hostile_walk, index
+from support.harness.api_server import online
+from support.harness.browser import browsing
+from support.statistics.shown_studies import HOSTILE_NAMES, NAMES, finished_walk, hostile_walk, index
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.page import report_page

@@ -19,15 +19,15 @@ from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import admit
 from ledgerfed_api.risk_schemas import MOST_BYTES
 from ledgerfed_api.routes.risks import EXAMPLE
-from support.risk_walk import LABS, NAMES, TRUTH, WEIGHTS, RiskWalk, converged_walk, index
-from support.simulated_federation import FIRST_BLOCK
+from support.federations.simulated_federation import FIRST_BLOCK
+from support.histories.risk_walk import LABS, NAMES, TRUTH, WEIGHTS, RiskWalk, converged_walk, index
 
 import ledgerfed as lf
-from ledgerfed.modalities.window import WindowStatistics
-from ledgerfed.observer import Finality, observe
+from ledgerfed.data.modalities.window import WindowStatistics
+from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.protocol.newton import MAGIC
-from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
+from ledgerfed.store.indexer import Finality, observe
 
 OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift", re.IGNORECASE)
 PAGES = ("/", "/model", "/risks", "/rounds", "/rounds/1", "/rounds/2", "/members/4", "/trail", "/docs")

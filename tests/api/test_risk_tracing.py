@@ -11,14 +11,14 @@ import pandas as pd
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.node_processes import called
-from support.risk_walk import LABS, converged_walk, index
+from support.harness.node_processes import called
+from support.histories.risk_walk import LABS, converged_walk, index
 
 import ledgerfed as lf
 from ledgerfed.errors import NotFoundError
-from ledgerfed.risk.predict import traced
-from ledgerfed.runtime.storage.member_record import remembered
+from ledgerfed.node.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
+from ledgerfed.tasks.risk.model.predict import traced
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 DOUBT = "lactate.last 37 is outside the expected -4 to 8 and was cut to 8"

@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import httpx
 import pytest
-from support.api_server import online
-from support.plain_http import NO_AUTHORITIES
-from support.waiting import PATIENCE
+from support.harness.api_server import online
+from support.harness.waiting import PATIENCE
+from support.transport.plain_http import NO_AUTHORITIES
 
 pytestmark = pytest.mark.integration
 

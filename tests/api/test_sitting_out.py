@@ -8,12 +8,12 @@ from dataclasses import asdict, replace
 
 import pytest
 from fastapi.testclient import TestClient
-from support.simulated_federation import write_names
+from support.federations.simulated_federation import write_names
 
-from ledgerfed.network.peers_note import FILE
-from ledgerfed.runtime.health.standing import Abort, Attends, LedgerSummary, Turnout
-from ledgerfed.runtime.health.turnout import failed_rounds
+from ledgerfed.node.runtime.health.standing import Abort, Attends, LedgerSummary, Turnout
+from ledgerfed.node.runtime.health.turnout import failed_rounds
 from ledgerfed.store.privacy import keep_private
+from ledgerfed.transport.peers_note import FILE
 
 NAMES = ("north", "<b>south", "east", "west")
 STANDING = LedgerSummary(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, False)

@@ -11,14 +11,14 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import EVERYTHING, ReaderScope, admit, dismiss, is_reader
-from support.consortium import copied
-from support.forecasting_member import index_anew
-from support.node_processes import called
-from support.served_studies import HERE, MARKUP, give_root_study, propose, with_studies
-from support.simulated_federation import SimulatedFederation
+from support.federations.consortium import copied
+from support.federations.served_studies import HERE, MARKUP, give_root_study, propose, with_studies
+from support.federations.simulated_federation import SimulatedFederation
+from support.forecast.forecasting_member import index_anew
+from support.harness.node_processes import called
 
 from ledgerfed.errors import StoreError
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.store import open_store
 from ledgerfed.store.privacy import keep_private
 

@@ -1,15 +1,25 @@
 """A consortium's pages in a real browser, on a desk and on a phone; the rounds are simulated."""
 
 import pytest
-from support import risk_walk, shown_studies
-from support.api_server import online
-from support.browser import browsing
-from support.served_studies import HERE, LONG, MARKUP, TABLES, on_paper, propose, propose_table_one, start
-from support.trial_tables import trial
-from support.waiting import until
+from support.federations.served_studies import (
+    HERE,
+    LONG,
+    MARKUP,
+    TABLES,
+    on_paper,
+    propose,
+    propose_table_one,
+    start,
+)
+from support.harness.api_server import online
+from support.harness.browser import browsing
+from support.harness.waiting import until
+from support.histories import risk_walk
+from support.risk.trial_tables import trial
+from support.statistics import shown_studies
 
+from ledgerfed.node.runtime.studies.answering import answer_study
 from ledgerfed.protocol.charter import Stance
-from ledgerfed.runtime.studies.answering import answer_study
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.slow

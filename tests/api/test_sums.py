@@ -12,8 +12,8 @@ from html import unescape
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.risk_walk import index
-from support.sum_walk import SumWalk, eventful_sums
+from support.histories.risk_walk import index
+from support.histories.sum_walk import SumWalk, eventful_sums
 
 from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.store import open_store

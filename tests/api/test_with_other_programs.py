@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.api_server import online
-from support.forecasting_member import write_federation
+from support.forecast.forecasting_member import write_federation
+from support.harness.api_server import online
 
 pytestmark = pytest.mark.slow
 INSTALLED = Path(sys.prefix) / "api-clients" / "bin"

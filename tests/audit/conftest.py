@@ -11,8 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.audited_federation import Walk
-from support.second_verifier import verify_bundle
+from support.histories.audited_federation import Walk
+from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.history import FederationHistory

@@ -14,17 +14,15 @@ from deployed_ledger import OWNER, deploy
 from histories import HISTORIES, tell
 from local_evm import LocalEvm
 from random_walks import walk_at_random
-from support.simulated_federation import follow
+from support.federations.simulated_federation import follow
 
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.merkle import build_tree
-from ledgerfed.protocol.signature import split_signatures
-from ledgerfed.protocol.transcript import Phase, registry_hash
-from ledgerfed.replay import FederationState, apply
-from ledgerfed.replay.epochs import enrolments
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay import FederationState, apply
+from ledgerfed.protocol.replay.epochs import enrolments
+from ledgerfed.protocol.replay.events import (
     Aborted,
     Certified,
     Disputed,
@@ -42,6 +40,8 @@ from ledgerfed.replay.events import (
     Scored,
     Sealed,
 )
+from ledgerfed.protocol.signature import split_signatures
+from ledgerfed.protocol.transcript import Phase, registry_hash
 
 NO_EVENT_TELLS = {
     "the federation has moved on",

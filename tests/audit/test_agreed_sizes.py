@@ -5,12 +5,12 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
-from support.chartered import PROPOSAL, StudyWalk, answer, signed_proposal
-from support.network_walk import NAMES, NetworkWalk, genesis_of
+from support.histories.chartered import PROPOSAL, StudyWalk, answer, signed_proposal
+from support.histories.network_walk import NAMES, NetworkWalk, genesis_of
 
 from ledgerfed.audit.network_limits import PASSING
 from ledgerfed.audit.page import report_page
-from ledgerfed.membership.stakes import with_sizes
+from ledgerfed.membership.declared_sizes import with_sizes
 from ledgerfed.protocol.charter import Charter
 from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.totals import Stake

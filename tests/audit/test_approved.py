@@ -5,24 +5,24 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.chartered import PROPOSAL, StudyWalk, answer, charter_of, signed_proposal
-from support.plan_walk import plan_config
-from support.second_verifier import second_verifier
-from support.shown_studies import COLUMNS, TABLE_ONE
-from support.site_studies import patients
+from support.federations.site_studies import patients
+from support.histories.chartered import PROPOSAL, StudyWalk, answer, charter_of, signed_proposal
+from support.histories.plan_walk import plan_config
+from support.histories.second_verifier import second_verifier
+from support.statistics.shown_studies import COLUMNS, TABLE_ONE
 
 from ledgerfed.audit.approved import require_as_approved
 from ledgerfed.audit.claims import CHARTER, Standing
-from ledgerfed.commands.functions import init
 from ledgerfed.errors import VerificationError
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.charter import Charter
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import Stake
-from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.task import task_named
+from ledgerfed.sdk.functions import init
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 from xml.etree import ElementTree
 
 import pytest
-from support.audited_federation import Walk, make_config
-from support.chartered import (
+from support.histories.audited_federation import Walk, make_config
+from support.histories.chartered import (
     ADDRESSES,
     BASIS,
     CONTRACT,
@@ -19,8 +19,8 @@ from support.chartered import (
     charter_of,
     signed_proposal,
 )
-from support.plan_walk import STAKES, plan_config
-from support.second_verifier import second_verifier
+from support.histories.plan_walk import STAKES, plan_config
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import CHARTER, Standing
@@ -29,9 +29,9 @@ from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.protocol.charter import Charter, Stance
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.replay.events import EpochProposed, OwnershipTransferred, QuorumSigned
 from ledgerfed.protocol.signature import sign_digest
 from ledgerfed.protocol.totals import Stake
-from ledgerfed.replay.events import EpochProposed, OwnershipTransferred, QuorumSigned
 from ledgerfed.tasks.consortium.task import ConsortiumSettings
 
 NAMES = ("north", "south", "east", "west", "far")

@@ -8,11 +8,11 @@ from functools import cache
 from xml.etree import ElementTree
 
 import pytest
-from support.audited_federation import Walk
-from support.network_walk import NetworkWalk
-from support.node_processes import called
-from support.risk_walk import RiskWalk
-from support.sum_walk import SumWalk, of_forecasts, of_risks
+from support.harness.node_processes import called
+from support.histories.audited_federation import Walk
+from support.histories.network_walk import NetworkWalk
+from support.histories.risk_walk import RiskWalk
+from support.histories.sum_walk import SumWalk, of_forecasts, of_risks
 
 from ledgerfed.audit.page import report_page
 from ledgerfed.audit.pdf import pdf_of
@@ -94,7 +94,7 @@ def test_nothing_is_proved_that_no_step_has_checked(verify):
 @pytest.mark.parametrize("kind", ["risks", "noise"])
 def test_the_export_says_the_same_and_calls_nothing_proved(verify, kind, tmp_path, monkeypatch):
     history = history_of(kind)
-    monkeypatch.setattr("ledgerfed.runtime.storage.audit_export.read_held", lambda *_: (history, None))
+    monkeypatch.setattr("ledgerfed.node.runtime.storage.audit_export.read_held", lambda *_: (history, None))
     export = ("audit", "export", "--dir", str(tmp_path))
     said, document, report = called(*export).out, called(*export, "--json").document, verify(history)
     assert document["personal_data"] == report.document()["personal_data"]

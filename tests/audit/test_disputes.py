@@ -5,17 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from support.forged_history import refused, replay
-from support.second_verifier import verify_bundle
+from support.histories.forged_history import refused, replay
+from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.signature import sign_digest
-from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.transition import Fault
-from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay.events import (
     Aborted,
     Certified,
     Disputed,
@@ -25,6 +21,10 @@ from ledgerfed.replay.events import (
     Sealed,
     transition_of,
 )
+from ledgerfed.protocol.signature import sign_digest
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.transition import Fault
+from ledgerfed.protocol.typed_data import certificate_digest
 
 SEATS = (0, 1, 3)
 

@@ -6,18 +6,18 @@ from dataclasses import replace
 
 import pytest
 from btclib_secp256k1 import recovery
-from support.audited_federation import Walk
-from support.second_verifier import second_verifier
-from support.signatures import with_high_s
-from support.sum_walk import SumWalk
+from support.chain.signatures import with_high_s
+from support.histories.audited_federation import Walk
+from support.histories.second_verifier import second_verifier
+from support.histories.sum_walk import SumWalk
 
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.opened_sum import OpenedSum
+from ledgerfed.protocol.replay.events import EpochProposed, OwnershipTransferred, QuorumSigned
 from ledgerfed.protocol.signature import recover_address
 from ledgerfed.protocol.typed_data import certificate_digest, change_digest, owner_digest
-from ledgerfed.replay.events import EpochProposed, OwnershipTransferred, QuorumSigned
 
 THIRD = ["another member", "repeated", "signed again", "twin"]
 """What follows the signatures of members 0 and 1, where three are needed."""

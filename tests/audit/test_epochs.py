@@ -5,19 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from support.forged_history import refused, replay
-from support.second_verifier import verify_bundle
+from support.histories.forged_history import refused, replay
+from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.signature import sign_digest
-from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.transition import Fault
-from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.replay.epochs import require_applicable
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay.epochs import require_applicable
+from ledgerfed.protocol.replay.events import (
     Certified,
     EpochOpened,
     EpochProposed,
@@ -28,6 +24,10 @@ from ledgerfed.replay.events import (
     OwnershipTransferred,
     Sealed,
 )
+from ledgerfed.protocol.signature import sign_digest
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.transition import Fault
+from ledgerfed.protocol.typed_data import certificate_digest
 
 STRANGER = keccak(b"stranger")[-20:]
 

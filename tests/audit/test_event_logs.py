@@ -1,9 +1,9 @@
 """Federations with a baseline hazard on a chain, before both verifiers."""
 
 import pytest
-from support.event_logs import FALLING, HORIZON, study
-from support.node_processes import called
-from support.second_verifier import refusal
+from support.harness.node_processes import called
+from support.histories.second_verifier import refusal
+from support.risk.event_logs import FALLING, HORIZON, study
 
 import ledgerfed as lf
 

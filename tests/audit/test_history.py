@@ -9,7 +9,7 @@ from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay.events import (
     Certified,
     Genesis,
     event_document,

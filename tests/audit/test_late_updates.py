@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from support.second_verifier import verify_bundle
+from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.protocol.manifest import Manifest

@@ -5,7 +5,7 @@ from io import BytesIO
 import pytest
 from fontTools.ttLib import TTFont
 from reportlab.pdfbase.pdfmetrics import getFont, stringWidth
-from support.generated_fonts import font_file, install_only
+from support.harness.generated_fonts import font_file, install_only
 
 from ledgerfed.audit.lettering import lettering_for
 from ledgerfed.audit.pdf import pdf_of

@@ -19,7 +19,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from support.second_verifier import verify_bundle
+from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import (
     BLOBS,
@@ -37,7 +37,7 @@ from ledgerfed.audit.verify import STEPS
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
-from ledgerfed.replay.events import EpochOpened, Genesis
+from ledgerfed.protocol.replay.events import EpochOpened, Genesis
 
 DOCUMENTS = {CONFIG: "config", CHAIN: "chain", PROOFS: "proofs"}
 PER_CLASS = 2

@@ -17,15 +17,13 @@ from xml.etree import ElementTree
 
 import numpy as np
 import pytest
-from support.network_nodes import network_nodes
-from support.network_walk import BATCHES, FLIPS, LATE, NAMES, NetworkWalk, genesis_of, trained_walk
-from support.networks import accuracy
-from support.node_processes import called
-from support.second_verifier import refusal, verify_bundle
+from support.harness.node_processes import called
+from support.histories.network_walk import BATCHES, FLIPS, LATE, NAMES, NetworkWalk, genesis_of, trained_walk
+from support.histories.second_verifier import refusal, verify_bundle
+from support.network.network_nodes import network_nodes
+from support.network.networks import accuracy
 
 from chain_devnet import DevnetServer
-from ledgerfed.aggregation.differences import encode_difference
-from ledgerfed.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.audit import bundle as bundles
 from ledgerfed.audit.bundle import MANIFEST, SHARDS, encode_archive, open_archive, write_bundle
 from ledgerfed.audit.networks import NO_EVALUATION, NO_GOSSIP, NO_STUDENTS, NO_TRAINING
@@ -34,6 +32,8 @@ from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.shards import Shards
 from ledgerfed.audit.verify import verify_bundle as verify_alone
+from ledgerfed.consensus.aggregation.differences import encode_difference
+from ledgerfed.consensus.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import decode_model, encode_model

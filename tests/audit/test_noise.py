@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import pytest
-from support.node_processes import called
-from support.risk_sites import sites, trained
+from support.harness.node_processes import called
+from support.risk.risk_sites import sites, trained
 
-from ledgerfed.measures.metrics import auroc
+from ledgerfed.data.metrics import auroc
 
 
 @pytest.mark.slow

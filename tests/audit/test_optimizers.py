@@ -6,11 +6,11 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from support.exact_optimizers import exact_moves, generated_steps, optimizer
-from support.network_walk import TENSORS, NetworkWalk, genesis_of, trained_walk
-from support.second_verifier import refusal, second_verifier
+from support.consensus.exact_optimizers import exact_moves, generated_steps, optimizer
+from support.histories.network_walk import TENSORS, NetworkWalk, genesis_of, trained_walk
+from support.histories.second_verifier import refusal, second_verifier
 
-from ledgerfed.aggregation.shards import decode_shard, encode_shard
+from ledgerfed.consensus.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model_parts import ModelParts
 from ledgerfed.protocol.network_basis import Tensor, Training

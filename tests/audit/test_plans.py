@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from support.plan_walk import PlanWalk, plan_config
-from support.second_verifier import second_verifier, verify_bundle
-from support.study_walk import ANALYSES, study_walk
+from support.histories.plan_walk import PlanWalk, plan_config
+from support.histories.second_verifier import second_verifier, verify_bundle
+from support.histories.study_walk import ANALYSES, study_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import Standing

@@ -4,9 +4,9 @@ import json
 from dataclasses import replace
 
 import pytest
-from support.audited_federation import Walk
-from support.plug_in_walks import NOT_VERIFIED, OF_BUILT_IN_TASKS, WALKS, loaded_tasks, plug_in_walk
-from support.second_verifier import second_verifier
+from support.histories.audited_federation import Walk
+from support.histories.plug_in_walks import NOT_VERIFIED, OF_BUILT_IN_TASKS, WALKS, loaded_tasks, plug_in_walk
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.page import report_page

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
 from reportlab.graphics.shapes import String
-from support.generated_blocks import on_a_chain
+from support.chain.generated_blocks import on_a_chain
 
 from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.page import report_page
@@ -23,12 +23,12 @@ from ledgerfed.audit.provenance import lineage, model_provenance, opened, signed
 from ledgerfed.audit.report import FALLEN, NOT_COMPLETE, NOT_PINNED, Status
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
+from ledgerfed.data.tables.write import encode_table
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.replay.words import event_columns, namer
-from ledgerfed.tables.write import encode_table
+from ledgerfed.protocol.replay.words import event_columns, namer
+from ledgerfed.transport.tls import TlsKey
 
 
 @pytest.fixture(scope="module")

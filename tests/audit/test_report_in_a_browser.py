@@ -5,10 +5,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.browser import browsing
-from support.chartered import PROPOSAL, StudyWalk, answer, charter_of
-from support.risk_walk import RiskWalk
-from support.study_walk import study_walk
+from support.harness.browser import browsing
+from support.histories.chartered import PROPOSAL, StudyWalk, answer, charter_of
+from support.histories.risk_walk import RiskWalk
+from support.histories.study_walk import study_walk
 
 from ledgerfed.audit.page import report_page
 from ledgerfed.protocol.charter import Stance

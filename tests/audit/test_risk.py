@@ -12,9 +12,9 @@ from xml.etree import ElementTree
 import numpy as np
 import pandas as pd
 import pytest
-from support.node_processes import called
-from support.risk_walk import NAMES, WEIGHTS, RiskWalk, converged_walk
-from support.second_verifier import refusal, second_verifier, verify_bundle
+from support.harness.node_processes import called
+from support.histories.risk_walk import NAMES, WEIGHTS, RiskWalk, converged_walk
+from support.histories.second_verifier import refusal, second_verifier, verify_bundle
 
 import ledgerfed as lf
 from ledgerfed.audit.bundle import BLOBS, MANIFEST, encode_archive, manifest_bytes, open_archive, write_bundle

@@ -7,19 +7,19 @@ from math import nextafter
 
 import numpy as np
 import pytest
-from support.risk_walk import FLIPS, NAMES, RiskWalk
-from support.second_verifier import refusal, second_verifier
+from support.histories.risk_walk import FLIPS, NAMES, RiskWalk
+from support.histories.second_verifier import refusal, second_verifier
 
 from ledgerfed.audit import verify as first
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.page import report_page
+from ledgerfed.audit.results import step_scores as rules
+from ledgerfed.audit.results.newton_steps import Step, penalty_matrix
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.history import past_updates
-from ledgerfed.measures import step_scores as rules
-from ledgerfed.measures.newton_steps import Step, penalty_matrix
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.risk.trust import score_steps
+from ledgerfed.tasks.risk.model.trust import score_steps
 
 COMMITTEE, EVERYBODY = (0, 1, 2, 3), frozenset(range(5))
 

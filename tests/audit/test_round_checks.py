@@ -9,7 +9,7 @@ from ledgerfed.audit.round_checks import check_reveals, check_roots, check_signa
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay import FederationState
+from ledgerfed.protocol.replay import FederationState
 
 
 @pytest.fixture(scope="module")

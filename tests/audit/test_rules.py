@@ -7,10 +7,8 @@ import pytest
 from ledgerfed.audit.replay import replay_events
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.hashing import EMPTY, keccak
-from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.transition import Abort, Certify, Force, Scores, Seal
-from ledgerfed.replay import FederationState
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.events import (
     Aborted,
     Certified,
     Forced,
@@ -20,6 +18,8 @@ from ledgerfed.replay.events import (
     Scored,
     Sealed,
 )
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.transition import Abort, Certify, Force, Scores, Seal
 
 
 @pytest.fixture(scope="session")

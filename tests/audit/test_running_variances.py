@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import numpy as np
-from support.network_walk import TENSORS, genesis_of, trained_walk
+from support.histories.network_walk import TENSORS, genesis_of, trained_walk
 
-from ledgerfed.aggregation.shards import encode_shard
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.consensus.aggregation.shards import encode_shard
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.network_basis import VARIANCE, NetworkBasis, Tensor
+from ledgerfed.tasks.network.clients.vectors import read_model
 
 
 def test_no_certified_model_has_a_negative_variance(verify):

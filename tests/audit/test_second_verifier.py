@@ -13,14 +13,14 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from support.second_verifier import SECOND, refusal, runtime_code, second_verifier
+from support.histories.second_verifier import SECOND, refusal, runtime_code, second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.consensus.information.stability import stabilise
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.replay.events import Genesis
 from ledgerfed.protocol.score import ONE
-from ledgerfed.replay.events import Genesis
 
 LIBRARIES = {"btclib_secp256k1", "Crypto"}
 

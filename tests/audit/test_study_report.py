@@ -4,8 +4,8 @@ import json
 from xml.etree import ElementTree
 
 import pytest
-from support.plan_walk import PlanWalk, plan_config
-from support.shown_studies import (
+from support.histories.plan_walk import PlanWalk, plan_config
+from support.statistics.shown_studies import (
     ANALYSES,
     HOSTILE_NAMES,
     MARKUP,
@@ -22,10 +22,10 @@ from ledgerfed.audit.figures import svg_of
 from ledgerfed.audit.page import report_page
 from ledgerfed.audit.pdf import column_widths, pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance
+from ledgerfed.audit.results.study import shown_table
+from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.measures.study import shown_table
-from ledgerfed.measures.study_tables import table_of
-from ledgerfed.replay.words import namer
+from ledgerfed.protocol.replay.words import namer
 
 
 def text_of(page):

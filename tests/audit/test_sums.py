@@ -11,10 +11,10 @@ from xml.etree import ElementTree
 import numpy as np
 import pandas as pd
 import pytest
-from support.node_processes import called
-from support.risk_walk import NAMES
-from support.second_verifier import refusal, verify_bundle
-from support.sum_walk import CASES, SumWalk, eventful_sums, of_forecasts, of_risks, with_false_proof
+from support.harness.node_processes import called
+from support.histories.risk_walk import NAMES
+from support.histories.second_verifier import refusal, verify_bundle
+from support.histories.sum_walk import CASES, SumWalk, eventful_sums, of_forecasts, of_risks, with_false_proof
 
 import ledgerfed as lf
 from ledgerfed.audit import decisions, verify
@@ -25,11 +25,11 @@ from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.report import AuditReport, Status
 from ledgerfed.cli import audit as commands
 from ledgerfed.consensus.newton.totals import basis_in_force
+from ledgerfed.consensus.secagg import dealing
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.transition import Fault
-from ledgerfed.secagg import dealing
 
 OF_OPEN_UPDATES = re.compile(
     r"\bscor(e|es|ed)\b(?! commitments)|self-reported|members. votes|drift", re.IGNORECASE

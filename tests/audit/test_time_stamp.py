@@ -11,8 +11,8 @@ from pathlib import Path
 from threading import Thread
 
 import pytest
-from support.installed_programs import program
-from support.node_processes import called
+from support.harness.installed_programs import program
+from support.harness.node_processes import called
 
 from ledgerfed.audit.time_stamp import check_stamp, obtain_stamp, stamp_of
 from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError

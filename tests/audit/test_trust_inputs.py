@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from support.audited_federation import Walk
-from support.node_processes import called
-from support.second_verifier import runtime_code, second_verifier
+from support.harness.node_processes import called
+from support.histories.audited_federation import Walk
+from support.histories.second_verifier import runtime_code, second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.page import report_page

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 import rlp
-from support.generated_blocks import on_a_chain
-from support.second_verifier import verify_bundle
+from support.chain.generated_blocks import on_a_chain
+from support.histories.second_verifier import verify_bundle
 
 from ledgerfed.audit.report import BY_WORD, Status
 from ledgerfed.audit.round_checks import unfold
@@ -15,10 +15,10 @@ from ledgerfed.protocol import transcript
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import encode_model
+from ledgerfed.protocol.replay.events import Aborted, Certified, Genesis
 from ledgerfed.protocol.signature import sign_digest
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.replay.events import Aborted, Certified, Genesis
 
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 

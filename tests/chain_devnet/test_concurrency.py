@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 from eth_account import Account
-from support.waiting import until
+from support.harness.waiting import until
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer

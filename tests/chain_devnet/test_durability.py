@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.ports import reserved_port
-from support.processes import finished, started
-from support.waiting import PATIENCE
+from support.harness.ports import reserved_port
+from support.harness.processes import finished, started
+from support.harness.waiting import PATIENCE
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer

@@ -21,9 +21,9 @@ import pytest
 import rlp
 from eth_account import Account
 from eth_hash.auto import keccak
-from support.devnet_history import replay
-from support.processes import kill, started
-from support.waiting import PATIENCE, until
+from support.chain.devnet_history import replay
+from support.harness.processes import kill, started
+from support.harness.waiting import PATIENCE, until
 from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 

@@ -16,9 +16,9 @@ import pytest
 from eth_account import Account
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from support import rpc_schema as schema
-from support.plain_http import NO_AUTHORITIES
-from support.waiting import PATIENCE
+from support.chain import rpc_schema as schema
+from support.harness.waiting import PATIENCE
+from support.transport.plain_http import NO_AUTHORITIES
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 import pytest
-from support.waiting import PATIENCE, until
+from support.harness.waiting import PATIENCE, until
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer, producer

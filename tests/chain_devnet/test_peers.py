@@ -14,9 +14,9 @@ from threading import Event
 import pytest
 import requests
 from eth_account import Account
-from support.ports import reserved_port
-from support.processes import kill, started
-from support.waiting import PATIENCE, place_of, until
+from support.harness.ports import reserved_port
+from support.harness.processes import kill, started
+from support.harness.waiting import PATIENCE, place_of, until
 from web3 import HTTPProvider, Web3
 from web3.exceptions import TransactionNotFound
 from web3.middleware import ExtraDataToPOAMiddleware

@@ -12,7 +12,7 @@ import rlp
 from eth_account import Account as Wallet
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.waiting import PATIENCE
+from support.harness.waiting import PATIENCE
 
 from chain_devnet import Chain, ChainConfig, DevnetServer, open_chain
 from chain_devnet.pyevm import PyEvmBackend

@@ -12,9 +12,9 @@ import httpx
 import pytest
 from eth_account import Account
 from eth_utils import to_checksum_address
-from support import rpc_schema as schema
-from support.plain_http import NO_AUTHORITIES
-from support.waiting import PATIENCE
+from support.chain import rpc_schema as schema
+from support.harness.waiting import PATIENCE
+from support.transport.plain_http import NO_AUTHORITIES
 from websockets.asyncio.client import connect
 
 from chain_devnet import DevnetServer

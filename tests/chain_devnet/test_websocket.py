@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 import pytest
-from support.waiting import PATIENCE, until
+from support.harness.waiting import PATIENCE, until
 from web3 import AsyncWeb3, Web3, WebSocketProvider
 from web3.utils.subscriptions import LogsSubscription, NewHeadsSubscription, PendingTxSubscription
 from websockets.asyncio.client import ClientConnection, connect

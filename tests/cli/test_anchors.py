@@ -6,8 +6,8 @@ import shutil
 from pathlib import Path
 
 import pytest
-from support.command_line import run_in_shell
-from support.ports import reserved_port
+from support.harness.command_line import run_in_shell
+from support.harness.ports import reserved_port
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 SCRIPT = """

@@ -13,25 +13,25 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.command_line import Ended
-from support.node_processes import called
-from support.waiting import until
+from support.harness.command_line import Ended
+from support.harness.node_processes import called
+from support.harness.waiting import until
 
 from chain_devnet import DevnetServer
 from ledgerfed.cli.passphrase import VARIABLE
+from ledgerfed.data.tables.source import Source
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.network import Links
+from ledgerfed.node.runtime.storage.backup_cipher import PIECE_BYTES
+from ledgerfed.node.runtime.storage.directory import JOINED, Startup, own_signer, remember, remembered
+from ledgerfed.node.runtime.storage.member_record import MemberData
+from ledgerfed.node.runtime.storage.member_record import remembered as member_data
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime.storage.backup_cipher import PIECE_BYTES
-from ledgerfed.runtime.storage.directory import JOINED, Startup, own_signer, remember, remembered
-from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.runtime.storage.member_record import remembered as member_data
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import keep_private
-from ledgerfed.tables.source import Source
+from ledgerfed.transport import Links
 
 FEDERATION = Federation(31337, b"\x11" * 20)
 STARTUP = Startup("http://chain:8545", "old.example:9100", Source("/data/south.csv"), 1, 7, Links("ring"))

@@ -11,18 +11,18 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.command_line import Ended
-from support.node_processes import called
+from support.harness.command_line import Ended
+from support.harness.node_processes import called
 
 from chain_devnet import DevnetServer
 from ledgerfed.cli.app import run
-from ledgerfed.evaluation.demo import demo_config, demo_members
+from ledgerfed.cli.evaluation.demo import demo_config, demo_members
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.network import Peer
+from ledgerfed.node.runtime.storage.directory import EARLIER
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
-from ledgerfed.runtime.storage.directory import EARLIER
+from ledgerfed.transport import Peer
 
 Demonstration = tuple[Path, dict[str, Any]]
 

@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 import rlp
 from eth_account import Account
-from support.anvil_process import running_anvil
-from support.node_processes import called, write_tables
-from support.ports import reserved_port
-from support.provider_proxy import BESU, HOSTED, provider
-from support.rewriting_proxy import rewritten
+from support.chain.anvil_process import running_anvil
+from support.chain.provider_proxy import BESU, HOSTED, provider
+from support.harness.node_processes import called, write_tables
+from support.harness.ports import reserved_port
+from support.transport.rewriting_proxy import rewritten
 
 from ledgerfed.membership.besu import Place, extra_data
-from ledgerfed.runtime.storage.directory import own_signer
+from ledgerfed.node.runtime.storage.directory import own_signer
 
 NAMES = ("north", "south", "east", "west", "late")
 

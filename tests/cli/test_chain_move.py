@@ -9,13 +9,13 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from support.command_line import run_in_shell
+from support.harness.command_line import run_in_shell
 
 from chain_devnet.store import ChainStore, LogFilter
 from ledgerfed.ledger.events import certificate_topic
-from ledgerfed.replay.events import Disputed
-from ledgerfed.runtime.storage.audit_export import read_directory
-from ledgerfed.runtime.storage.directory import free_ports
+from ledgerfed.node.runtime.storage.audit_export import read_directory
+from ledgerfed.node.runtime.storage.directory import free_ports
+from ledgerfed.protocol.replay.events import Disputed
 from ledgerfed.store.chain_place import FORMER_CHAIN, OWN_CHAIN, read_place
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import rlp
 from eth_account import Account
-from support.node_processes import called
+from support.harness.node_processes import called
 
 from ledgerfed.protocol.hashing import keccak
 

@@ -11,17 +11,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from support.command_line import PROGRAM, ledgerfed
-from support.node_processes import called
-from support.processes import started
-from support.rewriting_proxy import Forward, rewritten
-from support.waiting import PATIENCE
+from support.harness.command_line import PROGRAM, ledgerfed
+from support.harness.node_processes import called
+from support.harness.processes import started
+from support.harness.waiting import PATIENCE
+from support.transport.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.audit.report import BY_HASHES
 from ledgerfed.cli.app import run
-from ledgerfed.evaluation.demo import demo_members
+from ledgerfed.cli.evaluation.demo import demo_members
+from ledgerfed.node.runtime.chain.devnet import own_chain
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime.chain.devnet import own_chain
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_log import find_federation
 

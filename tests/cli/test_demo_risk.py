@@ -8,7 +8,7 @@ from typing import Any
 
 import pandas as pd
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 from ledgerfed.cli.demo_workspace import discard
 from ledgerfed.errors import ConfigurationError

@@ -5,11 +5,11 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 from ledgerfed.cli.demo_workspace import discard
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.directory import require_founded
 
 
 @pytest.mark.slow

@@ -9,10 +9,10 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from support.command_line import PROGRAM, Ended
-from support.node_processes import called
-from support.processes import started
-from support.waiting import PATIENCE, until
+from support.harness.command_line import PROGRAM, Ended
+from support.harness.node_processes import called
+from support.harness.processes import started
+from support.harness.waiting import PATIENCE, until
 
 
 def quick(directory: Path, *arguments: str) -> Ended:

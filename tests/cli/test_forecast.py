@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pandas as pd
 import pytest
-from support.command_line import ledgerfed
-from support.node_processes import federation, running_devnet, write_tables
-from support.waiting import until
+from support.harness.command_line import ledgerfed
+from support.harness.node_processes import federation, running_devnet, write_tables
+from support.harness.waiting import until
 
 import ledgerfed as lf
-from ledgerfed.forecasting.accuracy import newest_forecasts
-from ledgerfed.runtime.storage.member_record import FILE
+from ledgerfed.node.runtime.storage.member_record import FILE
+from ledgerfed.tasks.forecast.model.accuracy import newest_forecasts
 
 pytestmark = pytest.mark.integration
 NAMES = ("north", "south", "east", "west")

@@ -8,14 +8,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.command_line import run_in_shell
-from support.keyed_endpoint import provider
-from support.ports import reserved_port
+from support.chain.keyed_endpoint import provider
+from support.harness.command_line import run_in_shell
+from support.harness.ports import reserved_port
 
 from chain_devnet import DevnetServer
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 FOUNDERS, PARTNERS = "k3yOfTheFounder", "k3yOfThePartners"

@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from support.command_line import Ended
-from support.founding_settings import DECISIONS
-from support.node_processes import called
-from support.ports import reserved_port
+from support.federations.founding_settings import DECISIONS
+from support.harness.command_line import Ended
+from support.harness.node_processes import called
+from support.harness.ports import reserved_port
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.join_server import Host, reception
 from ledgerfed.membership.settings_file import write_founder
-from ledgerfed.runtime.storage.directory import held, own_signer
-from ledgerfed.tables.source import Source
+from ledgerfed.node.runtime.storage.directory import held, own_signer
 
 pytestmark = pytest.mark.integration
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"

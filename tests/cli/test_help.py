@@ -7,7 +7,7 @@ import sys
 from importlib.metadata import version
 
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 HEAVY = ("web3", "eth", "statsmodels", "scipy", "sqlalchemy", "fastapi", "numpy", "pandas", "eth_account")
 HEAVY_FOR_HELP = (*HEAVY, "rich", "httpx", "pydantic")
@@ -23,7 +23,7 @@ NOT_FOR_NODES = ("web3", "requests", "statsmodels", "scipy", "pandas", "fastapi"
         ("from ledgerfed.cli.app import run; run(['--help'])", HEAVY_FOR_HELP),
         ("import ledgerfed.audit", NOT_FOR_AUDITORS),
         (
-            "import ledgerfed.node; from ledgerfed.ledger.rpc import JsonRpc; JsonRpc('http://a')",
+            "import ledgerfed.node.rounds; from ledgerfed.ledger.rpc import JsonRpc; JsonRpc('http://a')",
             NOT_FOR_NODES,
         ),
     ],

@@ -10,17 +10,17 @@ from pathlib import Path
 
 import httpx
 import pytest
-from support.anvil_process import running_anvil
-from support.command_line import PROGRAM
-from support.daily_series import NAMES
-from support.node_processes import Federation, Running, called, federation, write_tables
-from support.provider_proxy import HOSTED, Provider, provider
-from support.second_verifier import refusal
-from support.waiting import PATIENCE, until
+from support.chain.anvil_process import running_anvil
+from support.chain.provider_proxy import HOSTED, Provider, provider
+from support.forecast.daily_series import NAMES
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Federation, Running, called, federation, write_tables
+from support.harness.waiting import PATIENCE, until
+from support.histories.second_verifier import refusal
 
 from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.runtime.storage.directory import remember, remembered
+from ledgerfed.node.runtime.storage.directory import remember, remembered
 from ledgerfed.store.chain_place import remember_chain
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900)]

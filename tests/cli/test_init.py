@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.node_processes import called
-from support.written_tables import daily_rows, written
+from support.forecast.written_tables import daily_rows, written
+from support.harness.node_processes import called
 
 from ledgerfed.membership.settings_file import read_founder
 

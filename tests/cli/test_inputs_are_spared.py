@@ -16,14 +16,14 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import typer
-from support.node_processes import called
+from support.harness.node_processes import called
 
 import ledgerfed
 from ledgerfed.cli.app import app
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.forecasting import zero_shot as pretrained
-from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.storage.inputs import node_inputs
+from ledgerfed.tasks.forecast.model import zero_shot as pretrained
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 READ = {

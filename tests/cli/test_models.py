@@ -4,11 +4,11 @@ import json
 from importlib.metadata import entry_points
 
 import pytest
-from support.daily_series import NAMES, daily
-from support.node_processes import called
+from support.forecast.daily_series import NAMES, daily
+from support.harness.node_processes import called
 
 from ledgerfed.cli.models_text import MOST_SHOWN, chosen_lines
-from ledgerfed.models import family
+from ledgerfed.tasks.forecast.families import family
 
 PLUGINS = """\
 [ledgerfed.models]
@@ -16,7 +16,7 @@ mine = plugged:Mine
 broken = unplugged:Broken
 """
 MINE = '''\
-from ledgerfed.models.ar import AR
+from ledgerfed.tasks.forecast.families.ar import AR
 
 class Mine:
     """The model of my firm.

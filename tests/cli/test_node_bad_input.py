@@ -10,11 +10,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.command_line import PROGRAM, Ended
-from support.node_processes import Federation, Running, called, federation
-from support.ports import reserved_port
-from support.rewriting_proxy import Forward, rewritten
-from support.waiting import PATIENCE
+from support.harness.command_line import PROGRAM, Ended
+from support.harness.node_processes import Federation, Running, called, federation
+from support.harness.ports import reserved_port
+from support.harness.waiting import PATIENCE
+from support.transport.rewriting_proxy import Forward, rewritten
 
 from chain_devnet import DevnetServer
 from chain_devnet.accounts import dev_accounts
@@ -23,7 +23,7 @@ from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.keys import demo_key, write_keystore
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
-from ledgerfed.runtime.storage.directory import KEY, PASSWORD, own_signer, remember, remembered
+from ledgerfed.node.runtime.storage.directory import KEY, PASSWORD, own_signer, remember, remembered
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.integration

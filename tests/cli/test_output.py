@@ -7,12 +7,12 @@ from datetime import date, timedelta
 import numpy as np
 import pytest
 from openpyxl import load_workbook
-from support.generated_fonts import install_only
-from support.node_processes import called
+from support.harness.generated_fonts import install_only
+from support.harness.node_processes import called
 
 from ledgerfed.cli.output import MOST_ROWS, aligned, emit, shortened
 from ledgerfed.cli.progress import TerminalReporter, plain_warnings, step_reporter
-from ledgerfed.node import Progress
+from ledgerfed.node.rounds import Progress
 
 RED = "\x1b[31mred"
 

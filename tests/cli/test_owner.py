@@ -8,16 +8,23 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.command_line import PROGRAM, Ended
-from support.daily_series import NAMES
-from support.node_processes import Federation, Running, called, federation, running_devnet, write_tables
+from support.forecast.daily_series import NAMES
+from support.harness.command_line import PROGRAM, Ended
+from support.harness.node_processes import (
+    Federation,
+    Running,
+    called,
+    federation,
+    running_devnet,
+    write_tables,
+)
 
 from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.node.runtime.storage.directory import JOINED, KEY, PASSWORD, own_signer
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.storage.directory import JOINED, KEY, PASSWORD, own_signer
 
 pytestmark = pytest.mark.integration
 

@@ -6,15 +6,15 @@ import json
 from pathlib import Path
 
 import pytest
-from support.node_processes import called
-from support.ports import reserved_port
-from support.waiting import until
+from support.harness.node_processes import called
+from support.harness.ports import reserved_port
+from support.harness.waiting import until
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.network import Peer, peers_note
-from ledgerfed.network.peers_note import FILE, PeersNote
-from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.transport import Peer, peers_note
+from ledgerfed.transport.peers_note import FILE, PeersNote
+from ledgerfed.transport.zenoh_transport import ZenohTransport
 
 pytestmark = pytest.mark.integration
 NAMES = ("north", "south", "east")

@@ -3,21 +3,21 @@
 from dataclasses import replace
 
 import pytest
-from support.founding_settings import DECISIONS
-from support.network_walk import genesis_of
-from support.node_processes import called
-from support.risk_walk import risk_basis
+from support.federations.founding_settings import DECISIONS
+from support.harness.node_processes import called
+from support.histories.network_walk import genesis_of
+from support.histories.risk_walk import risk_basis
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.network import Peer
+from ledgerfed.node.runtime.storage.directory import own_signer
+from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.statement import ANSWERS
 from ledgerfed.protocol.task import TaskId
-from ledgerfed.runtime.storage.directory import own_signer
-from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.transport import Peer
 
 SCHEMES = {
     "information": lambda: DECISIONS.configuration(4, 1.0),

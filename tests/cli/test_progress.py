@@ -1,9 +1,9 @@
 """What a node says while it runs is for people, unless they ask for JSON."""
 
 from ledgerfed.cli.progress import TerminalReporter, step_reporter
-from ledgerfed.node import Progress
+from ledgerfed.node.rounds import Progress
+from ledgerfed.node.runtime.members.roster import present_names
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.members.roster import present_names
 
 
 def test_a_round_that_was_given_up_names_who_was_missing(capsys):

@@ -5,21 +5,21 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.command_line import PROGRAM
-from support.founding_settings import DECISIONS
-from support.node_processes import Running
-from support.ports import reserved_port
-from support.waiting import until
+from support.federations.founding_settings import DECISIONS
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Running
+from support.harness.ports import reserved_port
+from support.harness.waiting import until
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.bulletins import BULLETIN, Bulletin
+from ledgerfed.membership.announcements import BULLETIN, Bulletin
 from ledgerfed.membership.epochs import with_newcomer
 from ledgerfed.membership.federation_file import FederationFile, write_federation_file
-from ledgerfed.network import Links, Peer
-from ledgerfed.network.links import contact
-from ledgerfed.network.tls import TlsKey
-from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.transport import Links, Peer
+from ledgerfed.transport.links import contact
+from ledgerfed.transport.tls import TlsKey
+from ledgerfed.transport.zenoh_transport import ZenohTransport
 
 pytestmark = pytest.mark.integration
 

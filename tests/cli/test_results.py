@@ -7,22 +7,22 @@ import pandas as pd
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from support.audited_federation import Walk, make_config
-from support.shown_studies import NAMES, finished_walk, hostile_walk, index, study_of, walk_of
-from support.small_study import small_study, small_totals
+from support.histories.audited_federation import Walk, make_config
+from support.statistics.shown_studies import NAMES, finished_walk, hostile_walk, index, study_of, walk_of
+from support.statistics.small_study import small_study, small_totals
 
 from ledgerfed.audit.bundle import write_bundle
+from ledgerfed.audit.results.study_csv import csv_of
 from ledgerfed.cli.app import run
 from ledgerfed.display.text import visible
-from ledgerfed.measures.study_csv import csv_of
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-from ledgerfed.observer import Finality, observe
+from ledgerfed.node.runtime.storage.workspace import chain_of, connect
+from ledgerfed.node.runtime.summing import MODEL
 from ledgerfed.protocol.model import encode_model
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.replay.words import namer
-from ledgerfed.runtime.storage.workspace import chain_of, connect
-from ledgerfed.runtime.summing import MODEL
 from ledgerfed.store import open_store
+from ledgerfed.store.indexer import Finality, observe
 
 
 @pytest.fixture

@@ -1,8 +1,8 @@
 """Under secure sums the owner admits a member only with a quorum's votes, and removes one alone."""
 
 import pytest
-from support.node_processes import called
-from support.typed_federation import FOUNDER, MEMBERS, NEWCOMER, consortium
+from support.federations.typed_federation import FOUNDER, MEMBERS, NEWCOMER, consortium
+from support.harness.node_processes import called
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900)]
 

@@ -7,26 +7,26 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.node_processes import called
-from support.risk_files import write_site
+from support.harness.node_processes import called
+from support.risk.risk_files import write_site
 
 import ledgerfed as lf
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.membership import join_client
-from ledgerfed.membership.door_note import DoorNote, write_door_note
+from ledgerfed.membership.endpoint_note import DoorNote, write_door_note
 from ledgerfed.membership.epochs import with_newcomer, without_place
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.secure_settings import SecureSettings, hides_less
 from ledgerfed.membership.settings_file import read_founder
-from ledgerfed.network import Links, Peer
+from ledgerfed.node.runtime.members.owner import require_next_epoch
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.storage.directory import Startup, own_signer, remember
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime.members.owner import require_next_epoch
-from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.storage.directory import Startup, own_signer, remember
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.founding import shown_basis
 from ledgerfed.tasks.risk.settings import RiskDecisions
+from ledgerfed.transport import Links, Peer
 
 INIT = "init outcomes.csv --task risk --modality patients=patients.csv --publish-units"
 SECURE = f"{INIT} --privacy secure-sum"

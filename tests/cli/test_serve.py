@@ -20,10 +20,10 @@ from urllib.parse import urlsplit
 
 import httpx
 import pytest
-from support.command_line import PROGRAM
-from support.node_processes import Running
-from support.ports import reserved_port
-from support.waiting import PATIENCE, until
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Running
+from support.harness.ports import reserved_port
+from support.harness.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle

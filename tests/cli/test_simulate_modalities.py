@@ -2,7 +2,7 @@
 
 import json
 
-from support.observed import sensed
+from support.forecast.observed import sensed
 from typer.testing import CliRunner
 
 from ledgerfed.cli.app import app

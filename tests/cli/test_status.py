@@ -12,16 +12,16 @@ from pathlib import Path
 
 import httpx
 import pytest
-from support.command_line import PROGRAM
-from support.node_processes import Federation, Running, called
-from support.waiting import PATIENCE, until
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Federation, Running, called
+from support.harness.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
-from ledgerfed.network.peers_note import FILE
-from ledgerfed.runtime.health.standing import LedgerSummary
+from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.store.chain_place import remember_chain
 from ledgerfed.store.last_backup import note_backup
 from ledgerfed.store.privacy import keep_private
+from ledgerfed.transport.peers_note import FILE
 
 pytestmark = pytest.mark.integration
 

@@ -5,9 +5,9 @@ from unittest.mock import patch
 
 import httpx
 import pytest
-from support.node_processes import called
-from support.typed_federation import FOUNDER, MEMBERS, consortium
-from support.waiting import PATIENCE, until
+from support.federations.typed_federation import FOUNDER, MEMBERS, consortium
+from support.harness.node_processes import called
+from support.harness.waiting import PATIENCE, until
 
 pytestmark = pytest.mark.integration
 

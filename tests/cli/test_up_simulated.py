@@ -11,8 +11,8 @@ import pytest
 
 from ledgerfed.cli.process import until_told
 from ledgerfed.cli.up_simulated import Tables, _watch
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.invitees import GuestBook
-from ledgerfed.tables.source import Source
 
 
 def test_an_interrupt_ends_it_between_two_messages_and_never_while_it_takes_one(tmp_path: Path) -> None:

@@ -6,12 +6,12 @@ import shutil
 from pathlib import Path
 
 import pytest
-from support.node_processes import federation
+from support.harness.node_processes import federation
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
-from ledgerfed.runtime.chain.devnet import own_chain
-from ledgerfed.runtime.storage.workspace import chain_of, connect
+from ledgerfed.node.runtime.chain.devnet import own_chain
+from ledgerfed.node.runtime.storage.workspace import chain_of, connect
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
 
 pytestmark = pytest.mark.integration

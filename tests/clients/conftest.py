@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from deployed_ledger import constructor_arguments
-from support import chains
+from support.chain import chains
 
 from chain_devnet import dev_accounts
 from chain_devnet.accounts import MNEMONIC

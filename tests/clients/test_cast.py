@@ -1,7 +1,7 @@
 """Foundry's cast, which operators use in a shell, takes a federation through a round."""
 
 import pytest
-from support.client_programs import run_script
+from support.chain.client_programs import run_script
 
 
 @pytest.fixture(scope="module")

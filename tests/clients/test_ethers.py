@@ -1,7 +1,7 @@
 """ethers, which most wallets are made with, takes a federation through a round."""
 
 import pytest
-from support.client_programs import run_script
+from support.chain.client_programs import run_script
 
 ROUND = ["Sealed", "Forced", "Scored", "Certified"]
 GENESIS = [*["MemberRegistered"] * 4, "Genesis", "OwnershipTransferred"]

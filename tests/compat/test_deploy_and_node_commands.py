@@ -9,10 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.keystore_nodes import Members, address, key, members_of, says
-from support.node_processes import called
-from support.ports import reserved_port
-from support.waiting import PATIENCE
+from support.federations.keystore_nodes import Members, address, key, members_of, says
+from support.harness.node_processes import called
+from support.harness.ports import reserved_port
+from support.harness.waiting import PATIENCE
 
 from chain_devnet import DevnetServer
 from ledgerfed.compat.node_rows import read_rows

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from support.keystore_nodes import Members, address, key, says
-from support.node_processes import called
+from support.federations.keystore_nodes import Members, address, key, says
+from support.harness.node_processes import called
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.gateway import LedgerGateway

@@ -6,8 +6,8 @@ import json
 from importlib import import_module
 
 import pytest
-from support.attack_results import part, results, trial
-from support.node_processes import called
+from support.consensus.attack_results import part, results, trial
+from support.harness.node_processes import called
 
 from ledgerfed.evaluation import pieces
 from ledgerfed.evaluation.attacks.catalogue import ATTACKS

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 from ledgerfed.compat import evaluate as released
 from ledgerfed.compat.evaluate_studies import MOVED, REPLACED, find_studies

@@ -5,8 +5,8 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-from support.daily_series import daily
-from support.founding_settings import DECISIONS
+from support.federations.founding_settings import DECISIONS
+from support.forecast.daily_series import daily
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.own_client import OwnClient
@@ -74,7 +74,7 @@ def test_a_client_is_read_from_the_keys_of_own():
 @pytest.mark.integration
 def test_a_network_is_proposed_settled_and_trained(tmp_path):
     source = f"import sys\nsys.path.insert(0, {str(Path(__file__).parents[1])!r})\n"
-    Path("clients.py").write_text(source + "from support.node_clients import TinyClient\n")
+    Path("clients.py").write_text(source + "from support.network.node_clients import TinyClient\n")
     client = OwnClient("clients.py:TinyClient", options={"seed": 0})
     wanted = released("runtime.init_options.Wanted")(client=client)
     released("runtime.network_init.write_network_settings")(Path("f.toml"), Source(""), None, 4, wanted, None)

@@ -7,8 +7,8 @@ import shutil
 from pathlib import Path
 
 import pytest
-from support.keystore_nodes import address, key, says
-from support.node_processes import called
+from support.federations.keystore_nodes import address, key, says
+from support.harness.node_processes import called
 
 from ledgerfed.ledger.keys import demo_key, write_keystore
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.keystore_nodes import address, key, members_of
-from support.node_processes import called, running_devnet
-from support.ports import reserved_port
+from support.federations.keystore_nodes import address, key, members_of
+from support.harness.node_processes import called, running_devnet
+from support.harness.ports import reserved_port
 
 from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.keys import demo_key

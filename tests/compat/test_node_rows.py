@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from support.shards import Shelf
+from support.consensus.shards import Shelf
 
 from ledgerfed.compat.node_rows import read_rows
 from ledgerfed.errors import ConfigurationError

@@ -108,7 +108,7 @@ def test_a_subclass_of_fitted_may_define_the_optional_members_in_any_way():
 NAMESAKES = {
     "cli.init": {"decide"},
     "cli.options": {"Family"},
-    "simulation.federation": {"Member", "NetworkMember"},
+    "node.simulation.federation": {"Member", "NetworkMember"},
 }
 """Other things than `ledgerfed` exports under the same name: this `decide` chose a founder's settings, this
 `Family` is a flag, and these members are nodes to simulate."""
@@ -142,7 +142,7 @@ def test_only_an_old_spelling_warns_and_names_the_caller():
 @pytest.mark.integration
 def test_released_names_load_nothing_until_they_are_used():
     program = (
-        "import sys, ledgerfed.audit, ledgerfed.datasets, ledgerfed.ledger;"
+        "import sys, ledgerfed.audit, ledgerfed.data.datasets, ledgerfed.ledger;"
         "print(*sorted(name for name in sys.modules if name.startswith(('ledgerfed.', 'numpy'))))"
     )
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
@@ -153,7 +153,8 @@ def test_released_names_load_nothing_until_they_are_used():
             "compat",
             "compat.moved_names",
             "compat.python",
-            "datasets",
+            "data",
+            "data.datasets",
             "ledger",
             "released",
         )

@@ -7,7 +7,7 @@ from inspect import signature
 from operator import attrgetter
 
 import pytest
-from node.conftest import configuration
+from node.rounds.conftest import configuration
 
 from ledgerfed.compat.python.keywords import RENAMED
 from ledgerfed.runtime.chain.replica import still_missing

@@ -3,9 +3,9 @@
 from importlib import import_module
 
 import pytest
-from support.network_walk import NetworkWalk
-from support.risk_walk import RiskWalk
-from support.sum_walk import of_forecasts, of_risks
+from support.histories.network_walk import NetworkWalk
+from support.histories.risk_walk import RiskWalk
+from support.histories.sum_walk import of_forecasts, of_risks
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*is deprecated:FutureWarning")
 

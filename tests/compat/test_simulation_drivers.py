@@ -3,8 +3,8 @@
 from importlib import import_module
 
 import pytest
-from support.daily_series import daily
-from support.networks import tiny_federation
+from support.forecast.daily_series import daily
+from support.network.networks import tiny_federation
 
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError

@@ -13,11 +13,11 @@ from typing import Any
 
 import numpy as np
 import pytest
-from support.gate_limits import limits
+from support.consensus.gate_limits import limits
 
 from ledgerfed.consensus import PastUpdate, RoundInput, authenticate, decide
 from ledgerfed.consensus.authenticate import score_root, sealed_transcript
-from ledgerfed.exchange import Information, dequantise, information, quantise
+from ledgerfed.data.regression import Information, dequantise, information, quantise
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment

@@ -10,13 +10,13 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.sampling import sweep
+from support.harness.sampling import sweep
 
 from ledgerfed.consensus import PastUpdate, decide
 from ledgerfed.consensus.decide import available
 from ledgerfed.consensus.weights import LEAST
+from ledgerfed.data.regression import dequantise, model_to_precision, model_to_theta
 from ledgerfed.errors import InvalidValueError, RoundAbortedError
-from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
 from ledgerfed.protocol.fixedpoint import round_significant
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest, Reason

@@ -6,13 +6,15 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.risk_sites import cohorts, sites
-from support.second_verifier import second_verifier
-from support.sum_walk import of_risks
+from support.histories.second_verifier import second_verifier
+from support.histories.sum_walk import of_risks
+from support.risk.risk_sites import cohorts, sites
 
 from ledgerfed.consensus.newton import agreement
 from ledgerfed.consensus.newton.descent import DESCENT, MOST_CURVATURE, standing
 from ledgerfed.consensus.newton.gradient_steps import MOST_CASES, Allowance, ridge_of, weight_within
+from ledgerfed.consensus.secagg import Terms
+from ledgerfed.consensus.secagg.terms import MAX_RADIUS
 from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.descent import DEEPEST, FINEST_SCALE, Descent, Stage
@@ -22,10 +24,8 @@ from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
-from ledgerfed.risk.descent_task import level_of
-from ledgerfed.risk.likelihood import RiskRows
-from ledgerfed.secagg import Terms
-from ledgerfed.secagg.terms import MAX_RADIUS
+from ledgerfed.tasks.risk.model.descent_task import level_of
+from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 

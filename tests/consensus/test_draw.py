@@ -4,19 +4,19 @@ from collections import Counter
 from dataclasses import replace
 
 import pytest
-from support.networks import TinyClient, tiny_clients, tiny_federation, tiny_run
+from support.network.networks import TinyClient, tiny_clients, tiny_federation, tiny_run
 
 from ledgerfed.consensus.draw import drawn
 from ledgerfed.consensus.finish import finish_of
 from ledgerfed.consensus.gates import decoded
 from ledgerfed.errors import RoundAbortedError
-from ledgerfed.neural.early_stopping import has_stalled
+from ledgerfed.node.training.self_check import NOWHERE
 from ledgerfed.protocol.commitment import make_leaf
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.score import ONE
-from ledgerfed.training.self_check import NOWHERE
+from ledgerfed.tasks.network.clients.early_stopping import has_stalled
 
 HALF = Training(fraction=ONE // 2)
 

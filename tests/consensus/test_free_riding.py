@@ -12,7 +12,7 @@ from ledgerfed.consensus.copies import Shown, find_copies
 from ledgerfed.consensus.gates import COPY_OF
 from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.consensus.similarity import is_stretched
-from ledgerfed.exchange import dequantise, quantise
+from ledgerfed.data.regression import dequantise, quantise
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update

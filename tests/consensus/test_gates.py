@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from support.sampling import sweep
+from support.harness.sampling import sweep
 
 from ledgerfed.consensus import PastUpdate, decide, gates, pass_gates
 from ledgerfed.consensus.information.stability import is_stable
+from ledgerfed.data.regression import dequantise
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import dequantise
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import (

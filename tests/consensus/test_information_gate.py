@@ -7,9 +7,9 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from ledgerfed.aggregation.information import ExactInformation
+from ledgerfed.consensus.aggregation.information import ExactInformation
 from ledgerfed.consensus.information.claims import Claims, are_consistent, claims_of
-from ledgerfed.exchange import Information, dequantise, quantise
+from ledgerfed.data.regression import Information, dequantise, quantise
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from ledgerfed.consensus import PastUpdate
+from ledgerfed.data.regression import dequantise, model_to_theta, quantise
+from ledgerfed.data.regression.random_effects import with_least_residual, with_misfit_as_noise
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import dequantise, model_to_theta, quantise
-from ledgerfed.exchange.random_effects import with_least_residual, with_misfit_as_noise
 from ledgerfed.protocol.configuration import FederationConfig, Gates
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from support.networks import (
+from support.network.networks import (
     FEATURES,
     LabelFlipper,
     SignFlipper,
@@ -17,13 +17,13 @@ from support.networks import (
     tiny_run,
 )
 
-from ledgerfed.aggregation.differences import decode_difference, encode_difference
-from ledgerfed.aggregation.shards import decode_shard
 from ledgerfed.consensus import needed_shards, shard_limit
+from ledgerfed.consensus.aggregation.differences import decode_difference, encode_difference
+from ledgerfed.consensus.aggregation.shards import decode_shard
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.consensus.vector.direction import BAD_NAME
 from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.node.simulation.dry_run import NOWHERE
 from ledgerfed.protocol.commitment import make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
@@ -31,7 +31,7 @@ from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.simulation.dry_run import NOWHERE
+from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.defaults import network_config, network_resized
 
 ADMITTED = [Reason.ADMITTED] * 3

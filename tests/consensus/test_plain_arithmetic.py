@@ -10,10 +10,10 @@ from random import Random
 
 import numpy as np
 import pytest
-from support.rational_solver import eliminate_half_even
+from support.consensus.rational_solver import eliminate_half_even
 
-from ledgerfed.aggregation import information
 from ledgerfed.consensus import PastUpdate, decide, gates
+from ledgerfed.consensus.aggregation import information
 from ledgerfed.consensus.similarity import Likeness
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak

@@ -5,17 +5,17 @@ from fractions import Fraction
 
 import numpy as np
 import pytest
-from support.risk_sites import cohorts, sites
+from support.risk.risk_sites import cohorts, sites
 
+from ledgerfed.data.regression import dequantise, model_to_theta, quantise
 from ledgerfed.errors import RoundAbortedError
-from ledgerfed.exchange import dequantise, model_to_theta, quantise
+from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
 from ledgerfed.protocol.newton import MAX_RIDGE, NewtonUpdate
 from ledgerfed.protocol.score import ONE
-from ledgerfed.risk.shared_model import Step, total
-from ledgerfed.risk.task import RiskTask
-from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.model.shared_model import Step, total
+from ledgerfed.tasks.risk.model.task import RiskTask
 
 
 @pytest.fixture(scope="module")

@@ -6,20 +6,20 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.special import expit
-from support.second_verifier import second_verifier
+from support.histories.second_verifier import second_verifier
 
 import ledgerfed as lf
+from ledgerfed.audit.results import step_scores as rules
+from ledgerfed.audit.results.newton_steps import Step, penalty_matrix
 from ledgerfed.consensus.newton.sizes import GROWTH
-from ledgerfed.exchange import quantise
-from ledgerfed.measures import step_scores as rules
-from ledgerfed.measures.newton_steps import Step, penalty_matrix
+from ledgerfed.data.regression import quantise
+from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.newton import NewtonUpdate
 from ledgerfed.protocol.score import ONE
-from ledgerfed.risk.newton import square_root
-from ledgerfed.risk.shared_model import in_floats
-from ledgerfed.risk.task import RiskTask
-from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.model.newton import square_root
+from ledgerfed.tasks.risk.model.shared_model import in_floats
+from ledgerfed.tasks.risk.model.task import RiskTask
 
 TRUTH = np.array([0.8, -0.6, 0.4])
 

@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 import pytest
-from support.network_walk import NetworkWalk
-from support.plan_walk import plan_config
-from support.risk_walk import RiskWalk
-from support.sum_walk import of_forecasts
+from support.histories.network_walk import NetworkWalk
+from support.histories.plan_walk import plan_config
+from support.histories.risk_walk import RiskWalk
+from support.histories.sum_walk import of_forecasts
 
 from ledgerfed.consensus.scheme import SCHEMES, scheme_of, shard_limit, sum_rules
 from ledgerfed.consensus.secure.rules import BatchStart

@@ -7,10 +7,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.consensus import similarity as likeness
+from ledgerfed.consensus.aggregation.information import ExactInformation
 from ledgerfed.consensus.similarity import Likeness
-from ledgerfed.exchange import dequantise, quantise
+from ledgerfed.data.regression import dequantise, quantise
 from ledgerfed.protocol.score import ONE
 
 

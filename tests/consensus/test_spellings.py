@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.consensus import PastUpdate
+from ledgerfed.consensus.aggregation.information import ExactInformation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import encode_update

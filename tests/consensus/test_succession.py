@@ -15,9 +15,9 @@ from ledgerfed.protocol.configuration import MAX_FORCE_WINDOW, FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import encode_model
+from ledgerfed.protocol.replay import apply
+from ledgerfed.protocol.replay.events import Disputed
 from ledgerfed.protocol.versions import RULES_3, rules_of
-from ledgerfed.replay import apply
-from ledgerfed.replay.events import Disputed
 
 
 class Old:

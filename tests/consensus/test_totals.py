@@ -5,11 +5,12 @@ from fractions import Fraction
 from random import Random
 
 import pytest
-from support.plan_walk import PLAN, STAKES, PlanWalk, plan_config
-from support.second_verifier import second_verifier
+from support.histories.plan_walk import PLAN, STAKES, PlanWalk, plan_config
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.consensus import decide
 from ledgerfed.consensus.scheme import open_rules
+from ledgerfed.consensus.secagg.terms import MAX_RADIUS
 from ledgerfed.consensus.secure.entries import examine
 from ledgerfed.consensus.secure.roster import roster_of
 from ledgerfed.consensus.summed_round import examined, open_receipts
@@ -20,7 +21,6 @@ from ledgerfed.protocol.entry import Block, is_within
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector
 from ledgerfed.protocol.totals import KINDS, MAX_SIZE, Answered, Quantity, Stake, progress_of
-from ledgerfed.secagg.terms import MAX_RADIUS
 
 OPEN = plan_config(hidden=False)
 both_modes = pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])

@@ -7,8 +7,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from ledgerfed.aggregation.information import ExactInformation, pool, solve
 from ledgerfed.consensus import decide
+from ledgerfed.consensus.aggregation.information import ExactInformation, pool, solve
 from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.rule import Aggregation

@@ -8,8 +8,8 @@ from typing import Any
 
 from contract_values import Receipt, RevertedError, decode_log, revert_reason
 from eth_account import Account
-from support.chains import CHAIN_ID, KEY_OF, Chain
-from support.waiting import until
+from support.chain.chains import CHAIN_ID, KEY_OF, Chain
+from support.harness.waiting import until
 
 from ledgerfed.protocol.hashing import EMPTY
 
@@ -114,7 +114,9 @@ def _request(sender: bytes, to: bytes, data: bytes) -> dict[str, str]:
 
 
 def _signed(sender: bytes, to: bytes, data: bytes, nonce: int) -> str:
-    assert sender in KEY_OF, f"nobody has funded {_hex(sender)}: name its key in tests/support/chains.py"
+    assert sender in KEY_OF, (
+        f"nobody has funded {_hex(sender)}: name its key in tests/support/chain/chains.py"
+    )
     fields = {
         "chainId": CHAIN_ID,
         "nonce": nonce,

@@ -24,7 +24,7 @@ from faults import (
     wrong_median,
 )
 from played_rounds import SCORE_ROOT, History, as_tuple, leaf_of
-from support.chains import node_key, stranger
+from support.chain.chains import node_key, stranger
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import EMPTY, keccak

@@ -12,7 +12,7 @@ from chain_evm import ChainEvm
 from contract_values import RevertedError
 from deployed_ledger import Evm, Ledger, deploy
 from local_evm import LocalEvm, Record
-from support.chains import Chain
+from support.chain.chains import Chain
 
 
 @pytest.fixture(scope="session")

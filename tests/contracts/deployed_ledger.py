@@ -7,7 +7,7 @@ from typing import Protocol
 
 from contract_values import Receipt, RevertedError
 from eth_abi import decode, encode
-from support.chains import node_key, stranger
+from support.chain.chains import node_key, stranger
 
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.calls import constructor_types, functions

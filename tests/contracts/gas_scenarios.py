@@ -23,7 +23,7 @@ from faults import (
 )
 from local_evm import LocalEvm
 from played_rounds import Play
-from support.chains import node_key, stranger
+from support.chain.chains import node_key, stranger
 
 from ledgerfed.ledger.anchors import CREATION
 from ledgerfed.membership.settings import MOST_FOUNDERS

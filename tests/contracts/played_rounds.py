@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contract_values import Receipt
 from deployed_ledger import NOW, OWNER, Ledger
 from faults import Proof
-from support.chains import stranger
+from support.chain.chains import stranger
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak

@@ -3,16 +3,16 @@
 import pytest
 from deployed_ledger import NOW, deploy
 from local_evm import LocalEvm
-from support.chains import stranger
+from support.chain.chains import stranger
 from write_artifact import SOURCE
 
 from ledgerfed.ledger.calls import functions
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.replay.certificates import signatures_of
 from ledgerfed.protocol.signature import address_of, sign_digest
 from ledgerfed.protocol.transition import Certify
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.replay.certificates import signatures_of
 
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 OUTCOME = (keccak(b"manifest"), keccak(b"new model"), keccak(b"new reputations"))

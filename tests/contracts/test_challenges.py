@@ -16,7 +16,7 @@ from faults import (
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from played_rounds import ANYBODY, OUTCOME, SCORE_ROOT, Play, leaf_of
-from support.chains import stranger
+from support.chain.chains import stranger
 
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, keccak

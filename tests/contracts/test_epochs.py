@@ -7,7 +7,7 @@ from faults import two_statements
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from played_rounds import ANYBODY, Play, as_tuple, leaf_of
-from support.chains import node_key
+from support.chain.chains import node_key
 
 from ledgerfed.protocol.change import MAX_ENTRIES, VACANT, Change
 from ledgerfed.protocol.hashing import keccak

@@ -3,7 +3,7 @@
 import pytest
 from deployed_ledger import NOW, OWNER, deploy
 from played_rounds import ANYBODY, Play, as_tuple
-from support.chains import node_key, stranger
+from support.chain.chains import node_key, stranger
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak

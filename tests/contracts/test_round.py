@@ -1,6 +1,6 @@
 import pytest
 from deployed_ledger import FIRST_STATE, NOW
-from support.chains import stranger
+from support.chain.chains import stranger
 
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.signature import address_of, sign_digest

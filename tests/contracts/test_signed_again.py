@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 from deployed_ledger import NOW
 from played_rounds import ANYBODY, as_tuple
-from support.signatures import signed_again
+from support.chain.signatures import signed_again
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak

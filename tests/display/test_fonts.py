@@ -1,7 +1,7 @@
 """Letters are drawn with an installed font that has them, or one line says which font to install."""
 
 import pytest
-from support.generated_fonts import font_file, install_only
+from support.harness.generated_fonts import font_file, install_only
 
 from ledgerfed.display.fonts import BASE, MissingFontWarning, fonts_for
 

@@ -12,9 +12,9 @@ from threading import Thread
 
 import httpx
 import pytest
-from support.chains import Chain
-from support.contract_windows import windows_of
-from support.gate_limits import limits
+from support.chain.chains import Chain
+from support.chain.contract_windows import windows_of
+from support.consensus.gate_limits import limits
 
 from ledgerfed.ledger.deployment import Deployment, deploy
 from ledgerfed.ledger.gateway import LedgerGateway

@@ -3,7 +3,7 @@
 from contextlib import contextmanager
 
 import pytest
-from support.rewriting_proxy import rewritten
+from support.transport.rewriting_proxy import rewritten
 
 from chain_devnet import DevnetServer
 from ledgerfed.errors import ChainAwayError, ConfigurationError, ConflictError, UnprovableError

@@ -4,7 +4,7 @@ import threading
 from unittest.mock import patch
 
 import pytest
-from support.waiting import PATIENCE, until
+from support.harness.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.rpc import JsonRpc

@@ -19,6 +19,7 @@ from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.merkle import build_tree
+from ledgerfed.protocol.replay.events import Aborted, Disputed
 from ledgerfed.protocol.reputation import Evidence, Reputation, reputation_tree, result_hash
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Abort, Certify, Dispute, Fault, Force, tail_of
@@ -28,7 +29,6 @@ from ledgerfed.protocol.typed_data import (
     receipt_digest,
     score_commitment_digest,
 )
-from ledgerfed.replay.events import Aborted, Disputed
 
 A, B = keccak(b"a"), keccak(b"b")
 ROOT, SCORES = keccak(b"root"), keccak(b"scores")

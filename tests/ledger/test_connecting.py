@@ -7,9 +7,9 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from threading import Thread
 
 import pytest
-from support.ports import reserved_port
-from support.rewriting_proxy import rewritten
-from support.waiting import until
+from support.harness.ports import reserved_port
+from support.harness.waiting import until
+from support.transport.rewriting_proxy import rewritten
 
 from chain_devnet import DevnetServer
 from ledgerfed.errors import (

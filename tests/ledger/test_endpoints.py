@@ -16,22 +16,22 @@ from contextlib import contextmanager
 from tempfile import TemporaryDirectory
 
 import pytest
-from support.anvil_process import running_anvil
-from support.chains import DEMO_ACCOUNTS
-from support.keyed_endpoint import answering
-from support.ports import reserved_port
-from support.provider_proxy import BESU, provider
-from support.rewriting_proxy import rewritten
-from support.tls_endpoint import pinned_server, self_signed
-from support.waiting import until
+from support.chain.anvil_process import running_anvil
+from support.chain.chains import DEMO_ACCOUNTS
+from support.chain.keyed_endpoint import answering
+from support.chain.provider_proxy import BESU, provider
+from support.harness.ports import reserved_port
+from support.harness.waiting import until
+from support.transport.rewriting_proxy import rewritten
+from support.transport.tls_endpoint import pinned_server, self_signed
 from websockets.sync.server import serve
 
 from chain_devnet import DevnetServer
 from ledgerfed.errors import ChainAwayError, ChainUnreachableError, LedgerFedError
 from ledgerfed.ledger import failover
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, pausing_by
-from ledgerfed.pins import pin_of
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.transport.pins import pin_of
 
 pytestmark = pytest.mark.integration
 KEY = "s3cretK3y"

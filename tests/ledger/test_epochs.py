@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from support.contract_windows import windows_of
+from support.chain.contract_windows import windows_of
 
 from ledgerfed.errors import ConflictError, TransactionRevertedError
 from ledgerfed.ledger.calls import TransactionKind, functions
@@ -18,10 +18,7 @@ from ledgerfed.protocol.abi import decode
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.merkle import build_tree
-from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.transition import EpochOpening, Fault
-from ledgerfed.protocol.typed_data import receipt_digest
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay.events import (
     EpochOpened,
     EpochProposed,
     MemberLeft,
@@ -30,6 +27,9 @@ from ledgerfed.replay.events import (
     OwnershipTransferred,
     Sealed,
 )
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.transition import EpochOpening, Fault
+from ledgerfed.protocol.typed_data import receipt_digest
 
 OWNER, HEIR, NEW_KEY = demo_key(7, 100), demo_key(7, 2), demo_key(7, 30)
 A, B = keccak(b"a"), keccak(b"b")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 import pytest
-from support.anvil_process import running_anvil
-from support.rewriting_proxy import Forward, rewritten
+from support.chain.anvil_process import running_anvil
+from support.transport.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.errors import ConfigurationError, StoreError
 from ledgerfed.ledger.fees import Fees, present_fees, raised
@@ -15,7 +15,7 @@ from ledgerfed.ledger.raw_transaction import read_signed
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import next_nonce, receipt_of, sign, transmit
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay.events import Certified
+from ledgerfed.protocol.replay.events import Certified
 
 OUTCOME = (keccak(b"manifest"), keccak(b"new model"), keccak(b"new reputations"))
 

@@ -2,7 +2,7 @@ from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 
 import pytest
-from support.contract_windows import windows_of
+from support.chain.contract_windows import windows_of
 
 from ledgerfed.errors import ConfigurationError, NotFoundError, TransactionRevertedError
 from ledgerfed.ledger.calls import TransactionKind
@@ -12,9 +12,7 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.views import NOBODY, LedgerState, Notice, RegisteredNode
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.transcript import Phase, registry_hash
-from ledgerfed.protocol.transition import Certify, Force, Scores, Seal
-from ledgerfed.replay.events import (
+from ledgerfed.protocol.replay.events import (
     Aborted,
     Certified,
     Forced,
@@ -24,6 +22,8 @@ from ledgerfed.replay.events import (
     Scored,
     Sealed,
 )
+from ledgerfed.protocol.transcript import Phase, registry_hash
+from ledgerfed.protocol.transition import Certify, Force, Scores, Seal
 
 ROOT, LEAF, SCORES = keccak(b"root"), keccak(b"leaf"), keccak(b"scores")
 OUTCOME = (keccak(b"manifest"), keccak(b"new model"), keccak(b"new reputations"))

@@ -5,7 +5,7 @@ from ledgerfed.ledger.calls import functions
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import observe_transaction
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay.events import Certified
+from ledgerfed.protocol.replay.events import Certified
 
 OUTCOME = (keccak(b"manifest"), keccak(b"new model"), keccak(b"new reputations"))
 

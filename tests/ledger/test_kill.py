@@ -6,11 +6,11 @@ import sys
 import textwrap
 
 import pytest
-from support.waiting import PATIENCE
+from support.harness.waiting import PATIENCE
 
-from ledgerfed.outbox import OutboxState
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay.events import Sealed
+from ledgerfed.protocol.outbox import OutboxState
+from ledgerfed.protocol.replay.events import Sealed
 
 PROGRAM = textwrap.dedent("""
     import os, signal, sys

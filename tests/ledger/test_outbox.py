@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from support.contract_windows import windows_of
+from support.chain.contract_windows import windows_of
 
 from ledgerfed.errors import (
     ChainUnreachableError,
@@ -13,9 +13,9 @@ from ledgerfed.errors import (
     WaitTimeoutError,
 )
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.outbox import OutboxState
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.replay.events import Forced, Sealed
+from ledgerfed.protocol.outbox import OutboxState
+from ledgerfed.protocol.replay.events import Forced, Sealed
 
 ROOT, LEAF = keccak(b"root"), keccak(b"leaf")
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 from eth_account import Account
-from support.anvil_process import running_anvil
-from support.provider_proxy import BESU, provider
-from support.rewriting_proxy import Forward, rewritten
+from support.chain.anvil_process import running_anvil
+from support.chain.provider_proxy import BESU, provider
+from support.transport.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.errors import UnprovableError
 from ledgerfed.ledger.proofs import prove_block

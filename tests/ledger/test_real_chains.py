@@ -6,10 +6,10 @@ from contextlib import contextmanager
 from itertools import count
 
 import pytest
-from support.anvil_process import running_anvil
-from support.chains import DEMO_ACCOUNTS
-from support.provider_proxy import BESU, GETH, HOSTED, provider
-from support.rewriting_proxy import rewritten
+from support.chain.anvil_process import running_anvil
+from support.chain.chains import DEMO_ACCOUNTS
+from support.chain.provider_proxy import BESU, GETH, HOSTED, provider
+from support.transport.rewriting_proxy import rewritten
 
 from ledgerfed.errors import ConfigurationError, WaitTimeoutError
 from ledgerfed.ledger import deployment

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 import pytest
-from support.anvil_process import running_anvil
-from support.contract_windows import windows_of
-from support.rewriting_proxy import rewritten
+from support.chain.anvil_process import running_anvil
+from support.chain.contract_windows import windows_of
+from support.transport.rewriting_proxy import rewritten
 
 from ledgerfed.errors import ConflictError, WaitTimeoutError
 from ledgerfed.ledger.challenges import TwoStatements
@@ -17,11 +17,11 @@ from ledgerfed.ledger.keys import DemoSigner, demo_key
 from ledgerfed.ledger.outbox import MAX_REPLACEMENTS, STUCK_BLOCKS
 from ledgerfed.ledger.raw_transaction import read_signed
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.outbox import OutboxState
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.outbox import OutboxState
+from ledgerfed.protocol.replay.events import Forced, Sealed
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.protocol.typed_data import receipt_digest
-from ledgerfed.replay.events import Forced, Sealed
 
 ROOT, OTHER_ROOT = keccak(b"root"), keccak(b"another root")
 GWEI = 10**9

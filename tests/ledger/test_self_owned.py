@@ -3,7 +3,7 @@
 from contextlib import nullcontext
 
 import pytest
-from support.audited_federation import make_config
+from support.histories.audited_federation import make_config
 
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.artifact import round_ledger

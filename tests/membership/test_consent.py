@@ -5,15 +5,15 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from node.conftest import configuration
-from support.founding_settings import DECISIONS
+from node.rounds.conftest import configuration
+from support.federations.founding_settings import DECISIONS
 
 from ledgerfed.membership.consent import UNKNOWN, Consent, TermsFile
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.replay.epochs import Epoch
+from ledgerfed.protocol.replay.epochs import Epoch
 
 SEVEN = tuple(range(7))
 CONFIG = with_privacy(configuration(depth=4, committee=SEVEN, min_updates=6), SecureSum())

@@ -2,14 +2,14 @@
 
 import numpy as np
 import pytest
-from support.dry_runs import dry_rounds
+from support.consensus.dry_runs import dry_rounds
 
-from ledgerfed.exchange.features import FARTHEST, shared_columns
-from ledgerfed.forecasting.training.local import prepare_and_fit
+from ledgerfed.data.regression.features import FARTHEST, shared_columns
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.frequency import DAY, WEEK
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
-from ledgerfed.series import Panel
-from ledgerfed.series.frequency import DAY, WEEK
 from ledgerfed.tasks.forecast.defaults import configuration
+from ledgerfed.tasks.forecast.model.training.local import prepare_and_fit
 
 
 @pytest.mark.parametrize("members", [4, 7, 40, 1000])

@@ -4,8 +4,8 @@ from dataclasses import replace
 from itertools import pairwise
 
 import pytest
-from support.founding_settings import DECISIONS
-from support.risk_walk import risk_basis
+from support.federations.founding_settings import DECISIONS
+from support.histories.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.keys import demo_key
@@ -14,16 +14,16 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.owner_limits import needs_quorum
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.terms import MemberTerms, weakened
-from ledgerfed.network import Peer
+from ledgerfed.node.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.noise_budget import budget_of, honest_members
 from ledgerfed.protocol.quorum import corroborated
 from ledgerfed.protocol.small_federation import caveats, planned_caveats
-from ledgerfed.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.noise_defaults import with_noise
+from ledgerfed.transport import Peer
 
 HIDDEN = replace(DECISIONS, privacy=SecureSettings())
 

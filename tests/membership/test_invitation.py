@@ -15,9 +15,9 @@ from starlette.applications import Starlette
 from starlette.requests import Request
 from starlette.responses import StreamingResponse
 from starlette.routing import Route
-from support.founding_settings import DECISIONS
-from support.ports import reserved_port
-from support.waiting import PATIENCE
+from support.federations.founding_settings import DECISIONS
+from support.harness.ports import reserved_port
+from support.harness.waiting import PATIENCE
 
 from ledgerfed.errors import (
     ConflictError,
@@ -41,11 +41,11 @@ from ledgerfed.membership.join_server import (
     reception,
     require_silent,
 )
-from ledgerfed.network import MAX_MESSAGE_BYTES, Peer
-from ledgerfed.network.tls import TlsKey
-from ledgerfed.network.web_server import web_server
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.transport import MAX_MESSAGE_BYTES, Peer
+from ledgerfed.transport.tls import TlsKey
+from ledgerfed.transport.web_server import web_server
 
 pytestmark = pytest.mark.integration
 

@@ -3,15 +3,15 @@
 from dataclasses import replace
 
 import pytest
-from support.founding_settings import DECISIONS
+from support.federations.founding_settings import DECISIONS
 
 from ledgerfed.errors import ConflictError, NotFoundError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.epochs import with_newcomer, without_member
 from ledgerfed.membership.federation_file import FederationFile, own_index
-from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.transport import Peer
 
 NAMES = ("dell", "alm", "brook", "cairn", "elm", "fir")
 

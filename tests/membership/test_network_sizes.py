@@ -6,10 +6,12 @@ from dataclasses import replace
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from support.network_walk import genesis_of
+from support.histories.network_walk import genesis_of
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.membership.declared_sizes import FixedStake, as_filed, founding_roster, with_sizes
 from ledgerfed.membership.epochs import with_new_key, with_newcomer, without_place
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.motions import Amendment, is_up_to_owner
@@ -22,15 +24,13 @@ from ledgerfed.membership.network_sizes import (
     with_named_sizes,
 )
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.stakes import FixedStake, as_filed, founding_roster, with_sizes
-from ledgerfed.network import Links, Peer
+from ledgerfed.node.runtime.storage.directory import JOINED, remember, remembered, startup_of
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.sizes import founding_sizes
 from ledgerfed.protocol.totals import Stake
-from ledgerfed.runtime.storage.directory import JOINED, remember, remembered, startup_of
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.transport import Links, Peer
 
 BASIS = genesis_of()[0]
 KEYS = [demo_key(3, index).address for index in range(8)]

@@ -6,18 +6,18 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from support.exact_optimizers import optimizer
-from support.network_walk import genesis_of
-from support.networks import TinyClient, tiny_federation
+from support.consensus.exact_optimizers import optimizer
+from support.histories.network_walk import genesis_of
+from support.network.networks import TinyClient, tiny_federation
 
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.node.simulation.dry_run import NOWHERE
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.network_basis import Tensor, Training
 from ledgerfed.protocol.predecessor import Predecessor
-from ledgerfed.simulation.dry_run import NOWHERE
 from ledgerfed.tasks.network.defaults import network_config
 
 PLAIN = tiny_federation()[0]

@@ -6,14 +6,14 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.founding_settings import DECISIONS
+from support.federations.founding_settings import DECISIONS
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import MOST_FOUNDERS, MOST_MEMBERS, windows
 from ledgerfed.membership.settings_file import read_founder, write_founder
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.settings import Decisions
 
 FOUNDER = Founder(DECISIONS, "north", Source("north.csv", "visits"), "clinic.example", 9100)

@@ -9,10 +9,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.founding_settings import DECISIONS
-from support.keyed_endpoint import answering
-from support.node_processes import called
+from support.chain.keyed_endpoint import answering
+from support.federations.founding_settings import DECISIONS
+from support.harness.node_processes import called
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, NewerVersionError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.founder_file import Founder
@@ -21,7 +22,6 @@ from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import read_founder, write_founder
-from ledgerfed.tables.source import Source
 
 pytestmark = pytest.mark.integration
 FOUNDER, SECRET, KEY = demo_key(8, 0), bytes(16), "s3cretK3y"

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.protocol.abi import decode, encode
-from ledgerfed.replay.logs import abi_type
+from ledgerfed.protocol.replay.logs import abi_type
 
 PLAIN: dict[str, st.SearchStrategy[Any]] = {
     "uint256": st.integers(0, (1 << 256) - 1),

@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import product
 
 import pytest
-from support.sampling import sweep
+from support.harness.sampling import sweep
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.anchor import AnchorPlace

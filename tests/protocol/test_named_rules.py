@@ -5,7 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.risk_walk import risk_basis
+from support.histories.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
 from ledgerfed.protocol.configuration import FederationConfig

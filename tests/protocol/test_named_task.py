@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 import pytest
-from support.audited_federation import make_config
-from support.network_walk import NetworkWalk
-from support.plug_in_walks import TOY
-from support.risk_walk import RiskWalk
-from support.second_verifier import second_verifier
+from support.histories.audited_federation import make_config
+from support.histories.network_walk import NetworkWalk
+from support.histories.plug_in_walks import TOY
+from support.histories.risk_walk import RiskWalk
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig

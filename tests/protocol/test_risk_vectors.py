@@ -7,7 +7,7 @@ import struct
 from fractions import Fraction
 
 import pytest
-from support.second_verifier import second_verifier
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest

@@ -7,7 +7,7 @@ import struct
 
 import pytest
 from eth_account.messages import _hash_eip191_message, encode_typed_data
-from support.second_verifier import second_verifier
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.protocol.model import encode_model
 

@@ -5,9 +5,10 @@ from contextlib import suppress
 from dataclasses import replace
 
 import pytest
-from support.audited_federation import make_config
-from support.plan_walk import PLAN, STAKES, plan_config
+from support.histories.audited_federation import make_config
+from support.histories.plan_walk import PLAN, STAKES, plan_config
 
+from ledgerfed.consensus.secagg import Terms
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol import totals
 from ledgerfed.protocol.canonical import canonical_json
@@ -18,7 +19,6 @@ from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import MOST_HOLDERS, SecureSum
 from ledgerfed.protocol.task import TaskId
 from ledgerfed.protocol.totals import Answered, Ask, FixedPlan, Progress, Quantity, Stake
-from ledgerfed.secagg import Terms
 
 OPEN = plan_config(hidden=False)
 

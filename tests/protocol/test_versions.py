@@ -1,7 +1,7 @@
 """A version changes when its subject does. The files in tests/released pin rules, bundles and backups."""
 
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 from ledgerfed.audit.contract import transcript_slot
 from ledgerfed.errors import InvalidValueError, NewerVersionError

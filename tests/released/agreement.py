@@ -1,7 +1,7 @@
 """When today's program says the same about stored files as the release that made them."""
 
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 
 def run(*arguments):

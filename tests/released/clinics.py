@@ -16,10 +16,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from released.plans import FOUNDER, NAMES, PARTNERS, Plan
-from support.command_line import FRESH_PROGRAM, PROGRAM
-from support.node_processes import Running
-from support.ports import reserved_port
-from support.processes import finished
+from support.harness.command_line import FRESH_PROGRAM, PROGRAM
+from support.harness.node_processes import Running
+from support.harness.ports import reserved_port
+from support.harness.processes import finished
 
 ROOT = Path(__file__).parents[2]
 ROUND_SECONDS = 400.0

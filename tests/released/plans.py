@@ -7,7 +7,7 @@ import shutil
 from dataclasses import dataclass
 
 import numpy as np
-from support.flower_apps import write_app
+from support.network.flower_apps import write_app
 
 FOUNDER, *PARTNERS = NAMES = ("north", "south", "east", "west")
 FORECAST, RISK, CLIENT, STATISTICS, APP = "forecast", "risk", "client", "statistics", "app"

@@ -5,7 +5,7 @@
 Names as arguments choose among them. The script says how the files came about, and is a pattern for the next
 release; the files themselves never change. The keys in them are made on the spot, and own nothing outside
 their development chain. The trial's patients are generated. Those of the descent are the tutorial's liver
-patients (ledgerfed/datasets/data/liver.md has their source and licence).
+patients (ledgerfed/data/datasets/data/liver.md has their source and licence).
 """
 
 from __future__ import annotations

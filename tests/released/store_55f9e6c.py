@@ -5,7 +5,7 @@
 The Transformer's plans need PyTorch. The script says how the files came about; the files themselves
 never change. The keys in them are made on the spot, and own nothing outside their development chain.
 The tables are the tutorial's generated ones, and its liver patients
-(ledgerfed/datasets/data/liver.md has their source and licence).
+(ledgerfed/data/datasets/data/liver.md has their source and licence).
 """
 
 from __future__ import annotations

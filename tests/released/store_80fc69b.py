@@ -22,10 +22,10 @@ sys.path[:0] = [str(checkout / "tests" / "node")]
 
 import conftest as nodes  # noqa: E402
 import test_challenges  # noqa: E402
-from ledgerfed.cli.history import read_history  # noqa: E402
 
 from chain_devnet import DevnetServer  # noqa: E402
 from ledgerfed.audit import verify_bundle, write_bundle  # noqa: E402
+from ledgerfed.cli.history import read_history  # noqa: E402
 from ledgerfed.evaluation.attacks import SignFlip  # noqa: E402
 from ledgerfed.exchange.distillation import make_probe  # noqa: E402
 from ledgerfed.node.messages import EVIDENCE  # noqa: E402

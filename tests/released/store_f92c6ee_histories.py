@@ -17,11 +17,11 @@ sys.path[:0] = [str(checkout / "tests" / "node"), str(checkout / "tests")]
 
 import conftest as nodes  # noqa: E402
 import test_challenges  # noqa: E402
-from ledgerfed.cli.history import read_history  # noqa: E402
 
 from chain_devnet import DevnetServer  # noqa: E402
 from ledgerfed.audit.bundle import write_bundle  # noqa: E402
 from ledgerfed.audit.verify import verify_bundle  # noqa: E402
+from ledgerfed.cli.history import read_history  # noqa: E402
 from ledgerfed.ledger.rpc import JsonRpc  # noqa: E402
 from ledgerfed.node.messages import EVIDENCE  # noqa: E402
 from ledgerfed.store import open_store  # noqa: E402

@@ -15,7 +15,7 @@ import httpx
 from released.archives import STORED
 from released.clinics import ROUND_SECONDS, founder_port
 from released.plans import FORECAST, NAMES, PLANS, PLANS_OF_2E47C226, RISK, STATISTICS, Plan
-from support.waiting import PATIENCE, until
+from support.harness.waiting import PATIENCE, until
 
 MADE_IN = Path("/tmp/clinics")
 """Nodes note their tables by absolute path, so the files are made at one that says nothing."""

@@ -6,7 +6,7 @@ sums, and `risk` waits for the answers of east and west.
 
 from __future__ import annotations
 
-from support.waiting import until
+from support.harness.waiting import until
 
 FINISHED, RUNNING, WAITING = "table1", "cox", "risk"
 STARTED = (FINISHED, RUNNING)

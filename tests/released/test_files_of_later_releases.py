@@ -10,13 +10,13 @@ from contextlib import closing
 
 import pytest
 from released.stored_clinics import unpack
-from support.node_processes import called
+from support.harness.node_processes import called
 
 import ledgerfed as lf
 from chain_devnet.store import STORE_VERSION, ChainStore
 from ledgerfed.errors import InvalidValueError, NewerVersionError, StoreError
+from ledgerfed.node.runtime.storage.backup import unpack_backup
 from ledgerfed.protocol.versions import BACKUP, DIRECTORY
-from ledgerfed.runtime.storage.backup import unpack_backup
 from ledgerfed.store import block_copy, directory_version, open_store
 from ledgerfed.store.directory_version import MARKER, require_known
 

@@ -23,9 +23,9 @@ from released.stored_clinics import (
     unpack,
 )
 from released.stored_consortium import FINISHED, RUNNING, WAITING, hear
-from support.flower_apps import calls, flower_python
-from support.node_processes import called
-from support.second_verifier import refusal
+from support.harness.node_processes import called
+from support.histories.second_verifier import refusal
+from support.network.flower_apps import calls, flower_python
 
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs

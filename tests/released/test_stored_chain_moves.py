@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, running
 from released.stored_clinics import unpack
-from support.ports import reserved_port
+from support.harness.ports import reserved_port
 
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
-from ledgerfed.runtime.chain.access import endpoints_for_partners
+from ledgerfed.node.runtime.chain.access import endpoints_for_partners
 from ledgerfed.store.privacy import keep_private
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]

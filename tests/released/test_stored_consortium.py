@@ -9,7 +9,7 @@ from released.agreement import require_same, require_same_audit, run
 from released.plans import FOUNDER, NAMES
 from released.stored_clinics import BACKED_UP, CONSORTIUM, PASSPHRASE, answers, relocate, signed, unpack
 from released.stored_consortium import FINISHED, RUNNING, STARTED, WAITING, questions
-from support.second_verifier import refusal
+from support.histories.second_verifier import refusal
 
 from ledgerfed.audit.trust import TrustInputs
 

@@ -14,8 +14,8 @@ from released.archives import (
     history_file,
     repacked,
 )
-from support.node_processes import called
-from support.second_verifier import second_verifier
+from support.harness.node_processes import called
+from support.histories.second_verifier import second_verifier
 
 from ledgerfed.audit import steps
 from ledgerfed.audit.report import Status

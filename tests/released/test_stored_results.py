@@ -7,7 +7,7 @@ from released.agreement import run
 from released.clinics import ROUND_SECONDS, TODAY
 from released.plans import FOUNDER, NAMES
 from released.stored_clinics import LATER_TASKS, TASKS, unpack
-from support.waiting import PATIENCE, until
+from support.harness.waiting import PATIENCE, until
 
 import ledgerfed as lf
 

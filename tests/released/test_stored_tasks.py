@@ -24,12 +24,12 @@ from released.stored_clinics import (
     signed,
     unpack,
 )
-from support.node_processes import called
-from support.second_verifier import refusal
+from support.harness.node_processes import called
+from support.histories.second_verifier import refusal
 
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-from ledgerfed.node.secure.spending import SPENT, Spending
+from ledgerfed.node.rounds.secure.spending import SPENT, Spending
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.integration

@@ -8,8 +8,8 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from released.archives import RELEASES, unpacked
 from released.clinics import TODAY
-from support.node_processes import called
-from support.waiting import PATIENCE, until
+from support.harness.node_processes import called
+from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.audit.verify import verify_bundle
 

@@ -9,8 +9,8 @@ from types import SimpleNamespace
 import pytest
 from released.archives import history_file, unpacked
 from released.clinics import TODAY
-from support.node_processes import Running, called
-from support.ports import reserved_port
+from support.harness.node_processes import Running, called
+from support.harness.ports import reserved_port
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.bundle import open_archive
@@ -18,10 +18,10 @@ from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.errors import ChainAwayError, ConfigurationError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import read_federation_file
+from ledgerfed.node.runtime.storage import moving
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
-from ledgerfed.runtime.storage import moving
 
 pytestmark = pytest.mark.integration
 FILE = Path("federation.json")

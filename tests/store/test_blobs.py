@@ -3,7 +3,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from support.index_contents import digests
+from support.chain.index_contents import digests
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.protocol.hashing import keccak

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 from sqlalchemy import event, text
-from support.index_contents import digests
-from support.processes import started
+from support.chain.index_contents import digests
+from support.harness.processes import started
 
 from ledgerfed.errors import StoreError
-from ledgerfed.outbox import OutboxEntry
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.outbox import OutboxEntry
 from ledgerfed.store import Store, open_store
 
 FEDERATION = Federation(31337, b"\x11" * 20)

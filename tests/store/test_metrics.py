@@ -9,10 +9,10 @@ import stat
 import pytest
 
 from ledgerfed.errors import NewerVersionError
-from ledgerfed.measures.round_metrics import EVALUATE, FIT, RoundMetrics, standing
-from ledgerfed.neural.learner import Evaluated
 from ledgerfed.store.metrics import METRICS, append_metrics, read_metrics
+from ledgerfed.store.round_metrics import EVALUATE, FIT, RoundMetrics, standing
 from ledgerfed.tasks.network import metrics
+from ledgerfed.tasks.network.clients.learner import Evaluated
 from ledgerfed.tasks.network.metrics import MetricsLog
 
 

@@ -13,14 +13,14 @@ from alembic.autogenerate import compare_metadata
 from alembic.runtime.migration import MigrationContext
 from alembic.script import ScriptDirectory
 from sqlalchemy import CheckConstraint, Connection, MetaData, Table, inspect, text
-from support.index_contents import content, is_sound
-from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.chain.index_contents import content, is_sound
+from support.federations.simulated_federation import FIRST_BLOCK, SimulatedFederation
 from write_schema import dumped, migrated
 
 from ledgerfed.errors import StoreError
-from ledgerfed.observer import Finality, observe
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.database import Database
+from ledgerfed.store.indexer import Finality, observe
 from ledgerfed.store.migrations import HEAD, alembic_config, revision_of, upgrade
 from ledgerfed.store.reading import read_round, read_salts
 from ledgerfed.store.records import ReputationRecord

@@ -8,11 +8,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.processes import started
-from support.waiting import PATIENCE, until
+from support.harness.processes import started
+from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.errors import ConflictError
-from ledgerfed.outbox import OutboxEntry, OutboxState, OutboxStore
+from ledgerfed.protocol.outbox import OutboxEntry, OutboxState, OutboxStore
 from ledgerfed.store import Store, open_store
 
 SENDER, CONTRACT = b"\x22" * 20, b"\x11" * 20

@@ -10,24 +10,24 @@ import httpx
 import numpy as np
 import pandas as pd
 import pytest
-from support.command_line import PROGRAM
-from support.node_processes import Running, called
-from support.second_verifier import verify_bundle
-from support.waiting import PATIENCE, until
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Running, called
+from support.harness.waiting import PATIENCE, until
+from support.histories.second_verifier import verify_bundle
 
 import ledgerfed as lf
+from ledgerfed.data.tables.source import Source
+from ledgerfed.membership.declared_sizes import with_roster
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import read_founder
-from ledgerfed.membership.stakes import with_roster
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.summing import totals_of
+from ledgerfed.node.runtime.task import task_named
+from ledgerfed.node.simulation.loop import Until, play_rounds
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.totals import Stake, progress_of
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.summing import totals_of
-from ledgerfed.runtime.task import task_named
-from ledgerfed.simulation.loop import Until, play_rounds
-from ledgerfed.simulation.sum_run import SumRun
-from ledgerfed.tables.source import Source
-from ledgerfed.training.answers import AnsweringTask
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "defect_rate"
 LOTS = {"north": 40, "south": 3, "east": 64, "west": 100, "hill": 20}

@@ -7,9 +7,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-from support.command_line import PROGRAM
-from support.node_processes import Running, called
-from support.second_verifier import verify_bundle
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Running, called
+from support.histories.second_verifier import verify_bundle
 
 import ledgerfed as lf
 from ledgerfed.membership import task

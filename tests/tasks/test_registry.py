@@ -4,18 +4,18 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.node_processes import called
+from support.harness.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership import task
-from ledgerfed.membership.door_note import DoorNote
+from ledgerfed.membership.endpoint_note import DoorNote
 from ledgerfed.membership.epochs import resized
 from ledgerfed.membership.secure_settings import require_as_shown
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.membership.task import load_task, settings_class, task_names, task_of_federation
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.task import BUILT_IN, TaskId
-from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.task import task_named
 
 KNOWN = ", ".join(f'"{name}"' for name in sorted(BUILT_IN))
 

@@ -8,7 +8,7 @@ import pytest
 from consensus.conftest import Scene, disguised, make_scene, scene, scene_of, small, theta_model, trained
 from deployed_ledger import deploy
 from local_evm import LocalEvm
-from node.conftest import devnet, new_world, series, shared_devnet, world
+from node.rounds.conftest import devnet, new_world, series, shared_devnet, world
 from played_rounds import Play
 
 __all__ = [

@@ -14,8 +14,8 @@ from dataclasses import replace
 import numpy as np
 from consensus.conftest import make_scene
 
-from ledgerfed.aggregation.integers import factor
 from ledgerfed.consensus import PastUpdate, decide
+from ledgerfed.consensus.aggregation.integers import factor
 from ledgerfed.protocol.hashing import keccak
 
 

@@ -10,8 +10,8 @@ from contract_values import RevertedError
 from deployed_ledger import NOW
 from faults import broken_receipt
 from played_rounds import ANYBODY, OUTCOME, SCORE_ROOT, Play, leaf_of
-from support.chains import node_key
-from support.sampling import sweep
+from support.chain.chains import node_key
+from support.harness.sampling import sweep
 
 from ledgerfed.consensus import authenticate, decide
 from ledgerfed.consensus.authenticate import sealed_transcript

@@ -4,8 +4,8 @@ from copy import deepcopy
 from dataclasses import replace
 
 import pytest
-from support.proved_walk import TWO_STEPS, ProvedWalk
-from support.second_verifier import refusal, second_verifier, verify_bundle
+from support.histories.proved_walk import TWO_STEPS, ProvedWalk
+from support.histories.second_verifier import refusal, second_verifier, verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.consensus import RoundInput

@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from support.plan_walk import STAKES, PlanWalk, plan_config
-from support.second_verifier import refusal, verify_bundle
-from support.study_walk import study_walk
+from support.histories.plan_walk import STAKES, PlanWalk, plan_config
+from support.histories.second_verifier import refusal, verify_bundle
+from support.histories.study_walk import study_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.protocol.manifest import Reason

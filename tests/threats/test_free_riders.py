@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.consensus import PastUpdate
-from ledgerfed.exchange import Information, dequantise, model_to_theta
+from ledgerfed.data.regression import Information, dequantise, model_to_theta
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE

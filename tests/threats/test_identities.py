@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from deployed_ledger import NOW, OWNER
 from played_rounds import as_tuple, leaf_of
-from support.chains import node_key, stranger
+from support.chain.chains import node_key, stranger
 
 from ledgerfed.consensus import reputation as rule
 from ledgerfed.protocol.change import VACANT, Change

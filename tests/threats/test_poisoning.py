@@ -11,8 +11,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ledgerfed.consensus.information.stability import is_stable
+from ledgerfed.data.regression import Information, dequantise, model_to_theta, quantise
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Information, dequantise, model_to_theta, quantise
 from ledgerfed.protocol.fixedpoint import round_significant
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import decode_update, encode_update

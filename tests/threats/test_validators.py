@@ -13,13 +13,12 @@ from pathlib import Path
 import pytest
 from faults import scored_outcome, two_certificates, wrong_median
 from played_rounds import ANYBODY, OUTCOME
-from support.processes import finished
-from support.sampling import sweep
+from support.harness.processes import finished
+from support.harness.sampling import sweep
 
 from ledgerfed.consensus import authenticate
 from ledgerfed.errors import RoundAbortedError, VerificationError
-from ledgerfed.network import Message
-from ledgerfed.node.messages import EVIDENCE
+from ledgerfed.node.rounds.messages import EVIDENCE
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import genesis_model
@@ -27,6 +26,7 @@ from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Scores
+from ledgerfed.transport import Message
 
 SEALED_IN = 100
 TESTS = Path(__file__).parents[1]

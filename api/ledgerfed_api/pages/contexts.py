@@ -12,22 +12,21 @@ from fastapi import Request
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED
 from ledgerfed.audit.result_sections import result_sections
+from ledgerfed.audit.results.figures import RiskRound
 from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
-from ledgerfed.measures.figures import RiskRound
-from ledgerfed.network.peers_note import awaits_batch, read_note, sitting_out
+from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import decode_model
+from ledgerfed.protocol.replay.words import told
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.replay.words import told
-from ledgerfed.runtime.health.standing import STOPPED_SECONDS
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import (
     last_reputation_round,
@@ -38,6 +37,7 @@ from ledgerfed.store.reading import (
     read_trail,
 )
 from ledgerfed.store.records import RoundRecord
+from ledgerfed.transport.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.networks import design_of, has_weights, training_finish
 from ledgerfed_api.pages.frame import frame_of

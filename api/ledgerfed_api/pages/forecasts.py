@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     import pandas as pd
     from markupsafe import Markup
 
-    from ledgerfed.series import Panel
-    from ledgerfed.series.arrays import Times
-    from ledgerfed.series.frequency import Frequency
-    from ledgerfed.series.zones import Zone
+    from ledgerfed.data.series import Panel
+    from ledgerfed.data.series.arrays import Times
+    from ledgerfed.data.series.frequency import Frequency
+    from ledgerfed.data.series.zones import Zone
 
 PAST: Final = 8
 """How many times as many rows as are forecast are shown before them."""
@@ -40,7 +40,8 @@ def newest(directory: Path) -> dict[str, Any]:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    from ledgerfed.forecasting.accuracy import (
+    from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.accuracy import (
         ENOUGH,
         accuracy,
         errors_over_time,
@@ -48,8 +49,7 @@ def newest(directory: Path) -> dict[str, Any]:
         newest_forecasts,
         over_all_series,
     )
-    from ledgerfed.forecasting.frame import SERIES
-    from ledgerfed.tasks.forecast.member import open_node
+    from ledgerfed.tasks.forecast.model.frame import SERIES
 
     member = open_node(directory)
     found, rows = newest_forecasts(directory), member.rows()
@@ -79,8 +79,8 @@ def newest(directory: Path) -> dict[str, Any]:
 
 def shown_models(directory: Path) -> dict[str, Any]:
     """Return for the page the models behind the newest forecasts, or why they are `missing`."""
-    from ledgerfed.forecasting.tried import in_words, over_all, parameters_in_words
     from ledgerfed.tasks.forecast.kept_models import kept_models
+    from ledgerfed.tasks.forecast.model.tried import in_words, over_all, parameters_in_words
 
     try:
         kept, missing = kept_models(directory), "The node lists the models with its next forecasts."
@@ -112,8 +112,8 @@ def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency:
 
     `panel` is None if the member's table no longer has the series.
     """
-    from ledgerfed.forecasting.accuracy import ALONE, LEVELS
-    from ledgerfed.forecasting.frame import MODEL, TIME, band
+    from ledgerfed.tasks.forecast.model.accuracy import ALONE, LEVELS
+    from ledgerfed.tasks.forecast.model.frame import MODEL, TIME, band
 
     times = table[TIME].to_numpy().astype("datetime64[s]")
     if panel is not None and panel.zone is not None:
@@ -141,8 +141,8 @@ def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency:
 
 def error_chart(errors: pd.DataFrame, zones: Set[Zone | None], frequency: Frequency) -> Markup:
     """Return the chart of `errors_over_time`: on the series' clock if they have one zone, else in UTC."""
-    from ledgerfed.forecasting.accuracy import ALONE, NAIVE
-    from ledgerfed.forecasting.frame import MODEL, TIME
+    from ledgerfed.tasks.forecast.model.accuracy import ALONE, NAIVE
+    from ledgerfed.tasks.forecast.model.frame import MODEL, TIME
 
     newest = errors.tail(TIMES)
     times = newest[TIME].to_numpy().astype("datetime64[s]")
@@ -174,7 +174,7 @@ def newest_rows(directory: Path) -> str:
 
 def _dates(walls: Times, frequency: Frequency) -> list[str]:
     """Return times as briefly as they are exact: 2026, 2026-01, 2026-01-31, 2026-01-31 14:00, or row 84."""
-    from ledgerfed.series.frequency import Rule
+    from ledgerfed.data.series.frequency import Rule
 
     if frequency.rule is Rule.STEPS:
         return [frequency.label(time) for time in walls]

@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from markupsafe import Markup
 
+from ledgerfed.audit.results.figures import risk_round
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
-from ledgerfed.measures.figures import risk_round
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.reputation import Evidence

@@ -15,7 +15,7 @@ from markupsafe import Markup
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.limits import some_of
-from ledgerfed.measures.round_metrics import (
+from ledgerfed.store.round_metrics import (
     EVALUATE,
     FIT,
     RoundMetrics,

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from ledgerfed.display.text import without_middle
-from ledgerfed.network.peers_note import silence
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.transport.peers_note import silence
 from ledgerfed_api.view import View
 
 ROW: Final = 44

@@ -19,7 +19,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 
 from ledgerfed.display.text import on_page
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
-from ledgerfed.runtime.health.concerns import Concern
+from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, is_at_home, may_read, route_path
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of

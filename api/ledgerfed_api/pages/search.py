@@ -20,7 +20,7 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.replay.words import told
+from ledgerfed.protocol.replay.words import told
 from ledgerfed.store.reading import count_rounds, read_round, read_rounds, read_trail
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.pages.words import outcome

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 
 from ledgerfed.display.numbers import readable
-from ledgerfed.runtime.storage.showcase import ShownForecast, read_showcase
+from ledgerfed.node.runtime.storage.showcase import ShownForecast, read_showcase
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 
 

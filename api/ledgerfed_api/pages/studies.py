@@ -13,10 +13,10 @@ from typing import Any, Final
 from fastapi import Request
 from fastapi.responses import Response
 
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
+from ledgerfed.node.runtime.studies.overview import Part
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.storage.member_record import FILE as MEMBER_FILE
-from ledgerfed.runtime.studies.overview import Part
 from ledgerfed.store.study_folders import consortium_home, is_study
 from ledgerfed_api.access import is_at_home, may_read, reader_scope
 from ledgerfed_api.pages.frame import frame_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.audit.conduct import conduct_of
-from ledgerfed.measures.network_credit import why_unearned
+from ledgerfed.audit.results.network_credit import why_unearned
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord

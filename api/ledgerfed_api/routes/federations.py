@@ -10,9 +10,9 @@ from fastapi import APIRouter
 from fastapi.responses import FileResponse, Response
 
 from ledgerfed.errors import NotFoundError
+from ledgerfed.node.runtime.studies.final_bundle import FINAL
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.studies.final_bundle import FINAL
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api import present
 from ledgerfed_api.paging import WholeAsked, cut_list

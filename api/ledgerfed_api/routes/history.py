@@ -11,8 +11,8 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import Response
 from pydantic import Field
 
-from ledgerfed.measures.round_metrics import STAGES, RoundMetrics, in_json
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.store.round_metrics import STAGES, RoundMetrics, in_json
 from ledgerfed_api.access import require_reader
 from ledgerfed_api.networks import require_network
 from ledgerfed_api.own_metrics import metrics_of

@@ -14,16 +14,16 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from ledgerfed.network.peers_note import read_note, silence
+from ledgerfed.node.runtime.health.concerns import MEMBERS_SIT_OUT, ROUNDS_ABORT, TITLES, Concern
+from ledgerfed.node.runtime.health.standing import LedgerSummary
+from ledgerfed.node.runtime.health.turnout import failed_rounds
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.runtime.health.concerns import MEMBERS_SIT_OUT, ROUNDS_ABORT, TITLES, Concern
-from ledgerfed.runtime.health.standing import LedgerSummary
-from ledgerfed.runtime.health.turnout import failed_rounds
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.names import read_names
 from ledgerfed.store.reading import count_rounds, read_rounds
+from ledgerfed.transport.peers_note import read_note, silence
 from ledgerfed_api.access import may_read
 from ledgerfed_api.client_gauges import ClientGauges
 from ledgerfed_api.condition import OF_STUDIES, concerns_of

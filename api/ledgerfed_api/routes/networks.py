@@ -40,7 +40,7 @@ def get_network(desk: DeskOf, federation: FederationId) -> Response:
 )
 def get_weights(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
     """While the model's shards are here: a node keeps those of genesis and of the newest rounds."""
-    from ledgerfed.neural.export import safetensors_pieces
+    from ledgerfed.tasks.network.clients.export import safetensors_pieces
 
     with desk.look(federation) as view:
         basis, found = require_network(view), view.round(round_id)

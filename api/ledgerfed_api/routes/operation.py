@@ -8,7 +8,7 @@ from fastapi import APIRouter, Path, Request
 from fastapi.responses import Response
 
 from ledgerfed.errors import NotFoundError, StoreError
-from ledgerfed.runtime.health.concerns import CHAIN_AWAY, TITLES
+from ledgerfed.node.runtime.health.concerns import CHAIN_AWAY, TITLES
 from ledgerfed_api.access import is_at_home, may_read
 from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.problems import CATALOGUE

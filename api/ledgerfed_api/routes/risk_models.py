@@ -9,10 +9,10 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Query
 from fastapi.responses import Response
 
-from ledgerfed.measures.defence_notes import member_rows, notes_on
-from ledgerfed.measures.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNREPORTED, modality_use
-from ledgerfed.measures.odds_ratios import OddsRatio as Term
-from ledgerfed.measures.reported import LEVEL
+from ledgerfed.audit.results.defence_notes import member_rows, notes_on
+from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNREPORTED, modality_use
+from ledgerfed.audit.results.odds_ratios import OddsRatio as Term
+from ledgerfed.audit.results.reported import LEVEL
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed_api.paging import PageAsked, WholeAsked, cut, cut_in_order
 from ledgerfed_api.replies import reply, reply_live

@@ -8,11 +8,11 @@ from typing import Annotated, Literal
 from fastapi import APIRouter, Path, Query
 from fastapi.responses import Response
 
+from ledgerfed.data.tables.write import encode_table
 from ledgerfed.errors import StoreError
-from ledgerfed.replay.words import event_columns, namer
+from ledgerfed.protocol.replay.words import event_columns, namer
 from ledgerfed.store.chain_log import canonical_events
 from ledgerfed.store.reading import read_trail
-from ledgerfed.tables.write import encode_table
 from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, cut
 from ledgerfed_api.replies import reply_live

@@ -18,21 +18,27 @@ from typing import Any, Final
 from ledgerfed.compat.moved_names import NAMES, RENAMED
 
 __all__ = ["AMENDED", "AMENDED_MODULES", "NAMES", "keep"]
-AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
-"""The packages that still export a name whose calls have changed; each has a module of its name here."""
+AMENDED: Final = {
+    "consensus": "consensus",
+    "data.regression": "exchange",
+    "data.series": "series",
+    "node.rounds": "node",
+    "transport": "network",
+}
+"""The packages that export a name whose calls have changed, each with the module here that amends it."""
 AMENDED_MODULES: Final = {
-    "commands.simulate": "simulate",
-    "forecasting.training.update": "node_bench",
-    "node.secure.sums": "node_sums",
-    "runtime.node": "node_run",
-    "runtime.running": "node_running",
+    "sdk.simulate": "simulate",
+    "tasks.forecast.model.training.update": "node_bench",
+    "node.rounds.secure.sums": "node_sums",
+    "node.runtime.node": "node_run",
+    "node.runtime.running": "node_running",
     "tasks.forecast.local_data": "node_rows",
     "tasks.forecast.min_cohort": "node_series",
     "tasks.forecast.simulation.trained_federation": "trained_federation",
     "tasks.network.learner": "node_network",
     "tasks.risk.simulation.simulate": "simulate_risk",
 }
-"""The modules with such a name that not every node imports, each with the module here that amends it."""
+"""The same for modules that not every node imports."""
 
 
 def keep(package: str) -> None:
@@ -45,10 +51,8 @@ def keep(package: str) -> None:
         namespace["__all__"] = sorted({*public, *homes})
     if short in RENAMED:
         import_module(f"{__name__}.keywords").keep_keywords(sys.modules[package])
-    if short in AMENDED:
-        import_module(f"{__name__}.{short}")
-    if short in AMENDED_MODULES:
-        import_module(f"{__name__}.{AMENDED_MODULES[short]}")
+    if amending := AMENDED.get(short) or AMENDED_MODULES.get(short):
+        import_module(f"{__name__}.{amending}")
 
 
 def _is_public(name: str) -> bool:

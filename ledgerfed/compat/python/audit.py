@@ -16,8 +16,8 @@ from ledgerfed.compat.python.calls import amends, besides
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.protocol.replay.events import Certified, LedgerEvent
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
-from ledgerfed.replay.events import Certified, LedgerEvent
 
 __all__ = [
     "AuditReport",

@@ -5,7 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from ledgerfed.runtime.task import Recorder as Keeper
+from ledgerfed.node.runtime.task import Recorder as Keeper
 from ledgerfed.tasks.transformer.inputs import Inputs as Builtin
 from ledgerfed.tasks.transformer.inputs import inputs_for as builtin_for
 

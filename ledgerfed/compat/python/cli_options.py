@@ -11,8 +11,8 @@ from functools import partial
 from typing import Annotated
 
 from ledgerfed.cli.flags import flag
-from ledgerfed.commands.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
 from ledgerfed.compat.python import network_options
+from ledgerfed.sdk.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
 
 __all__ = ["Country", "Family", "Query", "listed", "network_options", "partial", "replace"]
 

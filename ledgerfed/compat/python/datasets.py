@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.datasets import transit
-from ledgerfed.exchange.basis import ANY, ChannelTerm
-from ledgerfed.series.panel import Panel
+from ledgerfed.data.datasets import transit
+from ledgerfed.data.regression.basis import ANY, ChannelTerm
+from ledgerfed.data.series.panel import Panel
 
 _UNITS: Final = {
     "degF": ("temp_min", "temp", "temp_max", "temp_change", "dew"),

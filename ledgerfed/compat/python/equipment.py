@@ -10,21 +10,21 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from ledgerfed.forecasting.selection import named_family
-from ledgerfed.forecasting.training.local import Reading
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.models import Family
-from ledgerfed.network import Links
-from ledgerfed.node.task import TaskMaker
-from ledgerfed.runtime.node_setup import NodeSetup, member_data
-from ledgerfed.runtime.progress import CallbackReporter, Reporter
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.directory import Startup
-from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.node.rounds.task import TaskMaker
+from ledgerfed.node.runtime.node_setup import NodeSetup, member_data
+from ledgerfed.node.runtime.progress import CallbackReporter, Reporter
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import Startup
+from ledgerfed.node.runtime.storage.member_record import MemberData
+from ledgerfed.tasks.forecast.families import Family
 from ledgerfed.tasks.forecast.learner import forecast_task
+from ledgerfed.tasks.forecast.model.selection import named_family
+from ledgerfed.tasks.forecast.model.training.local import Reading
 from ledgerfed.tasks.forecast.node import own_table
+from ledgerfed.transport import Links
 
 
 @dataclass(frozen=True, slots=True)

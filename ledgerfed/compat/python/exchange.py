@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from ledgerfed.compat.python.calls import amends, besides
-from ledgerfed.exchange.basis import Basis
-from ledgerfed.exchange.design import Design
-from ledgerfed.series.arrays import Booleans, Floats, Times
+from ledgerfed.data.regression.basis import Basis
+from ledgerfed.data.regression.design import Design
+from ledgerfed.data.series.arrays import Booleans, Floats, Times
 
 
 def _ends_with_standing(*args: Any, **_: Any) -> bool:

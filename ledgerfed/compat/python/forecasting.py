@@ -8,19 +8,19 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.design import Design
+from ledgerfed.data.regression.features import lagged_columns
+from ledgerfed.data.regression.imputation import bridged_design
+from ledgerfed.data.series import Panel, Standardisation
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.exchange.design import Design
-from ledgerfed.exchange.features import lagged_columns
-from ledgerfed.exchange.imputation import bridged_design
-from ledgerfed.forecasting.autoregression import coefficients
-from ledgerfed.forecasting.forecaster import Forecaster, trained
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, windows
-from ledgerfed.models import Fitted
-from ledgerfed.models.least_squares import Linear
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.series import Panel, Standardisation
-from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.forecast.families import Fitted
+from ledgerfed.tasks.forecast.families.least_squares import Linear
+from ledgerfed.tasks.forecast.model.autoregression import coefficients
+from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
+from ledgerfed.tasks.forecast.model.training.local import LocalModel, PreparedSeries, windows
 
 UNITS: Final = 2
 CLEARLY: Final = 1.5

@@ -13,6 +13,7 @@ from typing import Any
 
 from ledgerfed.compat.python.calls import amends
 from ledgerfed.compat.python.init_options import Wanted, write_task_settings
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.founder_file import Founder, FounderFile
@@ -21,19 +22,18 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.membership.task import settings_class
-from ledgerfed.neural.worker import WorkerClient
-from ledgerfed.node import Progress
-from ledgerfed.node.task import TaskMaker
+from ledgerfed.node.rounds import Progress
+from ledgerfed.node.rounds.task import TaskMaker
+from ledgerfed.node.runtime.progress import CallbackReporter, Reporter
+from ledgerfed.node.runtime.proposal import Request, Written, write_proposal
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.member_record import MemberData
+from ledgerfed.node.runtime.task import Recorder, Seat, task_for, task_named
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.task import FORECAST, NETWORK, TRANSFORMER
-from ledgerfed.runtime.progress import CallbackReporter, Reporter
-from ledgerfed.runtime.proposal import Request, Written, write_proposal
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.runtime.task import Recorder, Seat, task_for, task_named
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.lines import read_client, read_own_client
 from ledgerfed.tasks.network.own_learners import Learners, client_worker

@@ -23,14 +23,14 @@ from ledgerfed.ledger.reader import LOG_RANGE
 from ledgerfed.ledger.rpc import JsonRpc, data
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.ledger.views import LedgerState
-from ledgerfed.outbox import OutboxStore
 from ledgerfed.protocol.abi import decode
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.outbox import OutboxStore
 from ledgerfed.protocol.quorum import quorum_among
+from ledgerfed.protocol.replay.events import Forced, Genesis, LedgerEvent, Scored, Sealed
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.replay.events import Forced, Genesis, LedgerEvent, Scored, Sealed
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,16 +8,16 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from ledgerfed.commands import init
-from ledgerfed.commands.task_options import chosen_among
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Written
 from ledgerfed.options import Scope
 from ledgerfed.protocol.task import FORECAST
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Written
-from ledgerfed.tables.source import Source
+from ledgerfed.sdk import init
+from ledgerfed.sdk.task_options import chosen_among
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 
 from ledgerfed.membership.owner_limits import _weakens
-from ledgerfed.replay.epochs import Epoch
+from ledgerfed.protocol.replay.epochs import Epoch
 
 
 def imposed(epochs: Sequence[Epoch]) -> Epoch | None:

@@ -10,7 +10,7 @@ from typing import Any
 
 from ledgerfed.compat.python.calls import amends, besides
 from ledgerfed.errors import WaitTimeoutError
-from ledgerfed.network.in_process import Handler, Inbox, InProcessTransport, Message
+from ledgerfed.transport.in_process import Handler, Inbox, InProcessTransport, Message
 
 Fault = Callable[[Message, int], Sequence[int]]
 """Returns one delay for each copy of a message that reaches a receiver, in calls of `receive` without it."""

@@ -8,10 +8,10 @@ from __future__ import annotations
 from typing import Annotated
 
 from ledgerfed.cli.flags import flag, flag_of
-from ledgerfed.commands.keywords import ClientKeywords
-from ledgerfed.commands.signature import of_tasks
 from ledgerfed.membership.own_client import OwnClient, named_options
 from ledgerfed.options import Scope
+from ledgerfed.sdk.keywords import ClientKeywords
+from ledgerfed.sdk.signature import of_tasks
 
 _OF_PLAN = of_tasks(Scope.EPOCH)
 Client = Annotated[str | None, flag(ClientKeywords, "client")]

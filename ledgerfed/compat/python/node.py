@@ -17,21 +17,21 @@ from ledgerfed.compat.python.node_context import keep_context
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.federation_file import FederationFile, Validators
-from ledgerfed.node.agent import NodeAgent
-from ledgerfed.node.archive import Archive
-from ledgerfed.node.context import NodeContext, Ports
-from ledgerfed.node.reporting import Progress
-from ledgerfed.node.task import NodeTask, TaskMaker
+from ledgerfed.node.rounds.agent import NodeAgent
+from ledgerfed.node.rounds.archive import Archive
+from ledgerfed.node.rounds.context import NodeContext, Ports
+from ledgerfed.node.rounds.reporting import Progress
+from ledgerfed.node.rounds.task import NodeTask, TaskMaker
+from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.replay import FederationState
 from ledgerfed.released import keep_released
-from ledgerfed.replay import FederationState
-from ledgerfed.training.task import RoundStart
 
 if TYPE_CHECKING:
-    from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading
-    from ledgerfed.forecasting.training.update import UpdateMaker
-    from ledgerfed.models import Family
-    from ledgerfed.series.arrays import Floats
+    from ledgerfed.data.series.arrays import Floats
+    from ledgerfed.tasks.forecast.families import Family
+    from ledgerfed.tasks.forecast.model.training.local import LocalModel, PreparedSeries, Reading
+    from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 
 
 class _Port:
@@ -136,8 +136,8 @@ _init = _taking_released_tasks(NodeAgent.__init__)
 
 
 def _forecast_task(rows: Callable[[], Reading], make_update: UpdateMaker | None, **options: Any) -> TaskMaker:
-    from ledgerfed.forecasting.training.update import honest_update
     from ledgerfed.tasks.forecast.learner import forecast_task
+    from ledgerfed.tasks.forecast.model.training.update import honest_update
 
     return forecast_task(rows, make_update=make_update or honest_update, **options)
 
@@ -190,7 +190,7 @@ class _Agent:
         make_update: UpdateMaker | None = None,
         on_progress: Callable[[Progress], None] = lambda _: None,
     ) -> None:
-        from ledgerfed.forecasting.training.local import Reading
+        from ledgerfed.tasks.forecast.model.training.local import Reading
 
         reading = Reading((bench,))
         # A bench never gets new rows, and its node took part in every round.
@@ -224,8 +224,8 @@ class _Agent:
 
     def personal_model(self: Any) -> Floats:
         """Return the coefficients of the node's first series with the global model as prior, float64 [d]."""
-        from ledgerfed.forecasting.personalisation import personalise
         from ledgerfed.tasks.forecast.learner import first_fit
+        from ledgerfed.tasks.forecast.model.personalisation import personalise
 
         prepared, local = first_fit(self)
         return personalise(prepared, local, self.base_model())

@@ -9,13 +9,13 @@ from typing import Any
 
 from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
-from ledgerfed.exchange import Design
-from ledgerfed.forecasting.training.local import PreparedSeries
-from ledgerfed.forecasting.training.update import TrainingContext
-from ledgerfed.series.arrays import Floats
+from ledgerfed.data.regression import Design
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.tasks.forecast.model.training.local import PreparedSeries
+from ledgerfed.tasks.forecast.model.training.update import TrainingContext
 
 Workbench = PreparedSeries
-"""What `ledgerfed.node.walk` called a prepared series."""
+"""What `ledgerfed.node.rounds.walk` called a prepared series."""
 
 
 def forecast(design_rows: Design, theta: Floats) -> Floats:

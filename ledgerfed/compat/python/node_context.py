@@ -9,21 +9,21 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.compat.notes import warn
-from ledgerfed.node.challenger import Challenger
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.recovery import Recovery
-from ledgerfed.node.relayer import Relayer
-from ledgerfed.node.round_trigger import News
-from ledgerfed.node.statements import Statements
-from ledgerfed.node.trainer import Trainer
-from ledgerfed.node.validator import Validator
-from ledgerfed.node.witnesses import Witnesses
+from ledgerfed.node.rounds.challenger import Challenger
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.recovery import Recovery
+from ledgerfed.node.rounds.relayer import Relayer
+from ledgerfed.node.rounds.round_trigger import News
+from ledgerfed.node.rounds.statements import Statements
+from ledgerfed.node.rounds.trainer import Trainer
+from ledgerfed.node.rounds.validator import Validator
+from ledgerfed.node.rounds.witnesses import Witnesses
 
 if TYPE_CHECKING:
-    from ledgerfed.forecasting.training.update import UpdateMaker
-    from ledgerfed.node.task import NodeTask
+    from ledgerfed.node.rounds.task import NodeTask
     from ledgerfed.tasks.forecast.local_data import OwnRows
     from ledgerfed.tasks.forecast.min_cohort import SeriesBehind
+    from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 
 MEMBERS: Final = {
     "chain": "config view head obstacle is_validator rank",

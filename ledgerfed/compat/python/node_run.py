@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ledgerfed.compat.python.calls import besides
-from ledgerfed.runtime import node
-from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.node_setup import NodeSetup, Run
-from ledgerfed.runtime.storage.directory import Startup
+from ledgerfed.node.runtime import node
+from ledgerfed.node.runtime.control import Control
+from ledgerfed.node.runtime.node_setup import NodeSetup, Run
+from ledgerfed.node.runtime.storage.directory import Startup
 
 if TYPE_CHECKING:
     from ledgerfed.compat.python.equipment import Equipment

@@ -9,8 +9,8 @@ from typing import Any
 
 from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
-from ledgerfed.runtime.node_setup import NodeSetup
-from ledgerfed.runtime.running import Running
+from ledgerfed.node.runtime.node_setup import NodeSetup
+from ledgerfed.node.runtime.running import Running
 
 
 @amends(Running)

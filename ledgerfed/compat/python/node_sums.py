@@ -9,10 +9,10 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from ledgerfed.compat.python.calls import amends, besides
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.secure.sums import NodeSums
-from ledgerfed.node.task import Summands
-from ledgerfed.training.sum_task import SumTask
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.secure.sums import NodeSums
+from ledgerfed.node.rounds.task import Summands
+from ledgerfed.node.training.sum_task import SumTask
 
 
 def _lacks_summands(*args: Any, **named: Any) -> bool:

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.cli.process import private_files, run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
-from ledgerfed.runtime.storage import directory
+from ledgerfed.node.runtime.storage import directory
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import Signer
-    from ledgerfed.runtime.node_setup import Run
-    from ledgerfed.runtime.running import Running
+    from ledgerfed.node.runtime.node_setup import Run
+    from ledgerfed.node.runtime.running import Running
 
 
 @contextmanager
@@ -35,7 +35,7 @@ def run_node(
     duties: Callable[[LedgerGateway, Signer], Callable[[], None]] = lambda *_: lambda: None,
 ) -> int:
     """Run the node of a directory until it is interrupted, or its rounds are over; return the exit code."""
-    from ledgerfed.runtime import node
+    from ledgerfed.node.runtime import node
 
     def duty(running: Running) -> AbstractContextManager[Callable[[], None]]:
         return nullcontext(duties(running.ledger, running.setup.signer))
@@ -48,7 +48,7 @@ def run_founder(
     home: Path, decided: Path, by_url: str | None, run: Run, *, keep_unusual: bool, as_json: bool
 ) -> int:
     """Run the chain, found the federation and run the founder's node; return the exit code."""
-    from ledgerfed.runtime import founder
+    from ledgerfed.node.runtime import founder
 
     today = partial(founder.run_founder, home, decided, by_url, run, keep_unusual=keep_unusual)
     return run_in_terminal(today, TerminalReporter(as_json=as_json), browser=run.page)

@@ -10,8 +10,8 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.views import Notice
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitees import Guest, GuestBook
-from ledgerfed.network import Peer
 from ledgerfed.protocol.change import MAX_ENTRIES, Change
+from ledgerfed.transport import Peer
 
 
 @dataclass(slots=True)

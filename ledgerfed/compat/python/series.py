@@ -7,10 +7,10 @@ from typing import Any
 import numpy as np
 
 from ledgerfed.compat.python.calls import amends, besides
+from ledgerfed.data.series.arrays import Floats, Times, read_only_floats
+from ledgerfed.data.series.panel import Modality, require_names
+from ledgerfed.data.series.standardise import Standardisation
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.series.arrays import Floats, Times, read_only_floats
-from ledgerfed.series.panel import Modality, require_names
-from ledgerfed.series.standardise import Standardisation
 
 
 def _has_units_third(*args: Any, **named: Any) -> bool:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.commands import simulate as _module
 from ledgerfed.compat.python.calls import besides, require_one_spelling
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.sdk import simulate as _module
 
 WORKSPACE: Final = "ledgerfed-simulation"
 _today = _module.simulate

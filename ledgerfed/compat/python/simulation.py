@@ -11,19 +11,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ledgerfed.errors import RoundAbortedError
+from ledgerfed.node.simulation.loop import Until, Watch, play_task
+from ledgerfed.node.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.training.sum_task import SumTask
+from ledgerfed.node.training.task import Task
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome
-from ledgerfed.simulation.loop import Until, Watch, play_task
-from ledgerfed.simulation.record import PlayedRound, PlayedRounds
-from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
-from ledgerfed.training.sum_task import SumTask
-from ledgerfed.training.task import Task
 
 if TYPE_CHECKING:
-    from ledgerfed.neural.learner import Learner
-    from ledgerfed.node.reporting import Progress
-    from ledgerfed.simulation.federation import SimulatedFederation
+    from ledgerfed.node.rounds.reporting import Progress
+    from ledgerfed.node.simulation.federation import SimulatedFederation
+    from ledgerfed.tasks.network.clients.learner import Learner
 
 NetworkRound = PlayedRound
 NetworkRounds = PlayedRounds
@@ -55,8 +55,8 @@ def on_ledger(
 ) -> AbstractContextManager[SimulatedFederation]:
     """Return `members_on_ledger` for tasks by their members' names."""
     from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.simulation.chain_run import members_on_ledger
-    from ledgerfed.simulation.federation import TaskMember
+    from ledgerfed.node.simulation.chain_run import members_on_ledger
+    from ledgerfed.node.simulation.federation import TaskMember
 
     members = [TaskMember(name, task, demo_key(0, place)) for place, (name, task) in enumerate(tasks.items())]
     return members_on_ledger(workspace, config, members, told)

@@ -8,10 +8,10 @@ from datetime import datetime
 
 import numpy as np
 
+from ledgerfed.data.tables.delimited import Dialect, TextTable, text_table
+from ledgerfed.data.tables.series_rows import SeriesRows, step_in_words
+from ledgerfed.data.tables.sheets import Row, blocks_of, sheet_of
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tables.delimited import Dialect, TextTable, text_table
-from ledgerfed.tables.series_rows import SeriesRows, step_in_words
-from ledgerfed.tables.sheets import Row, blocks_of, sheet_of
 
 TimeText = Callable[[datetime], str]
 

@@ -12,7 +12,7 @@ from ledgerfed.compat.python.calls import amends, besides, require_one_spelling
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 
 if TYPE_CHECKING:
-    from ledgerfed.neural.schedule import Schedule
+    from ledgerfed.tasks.network.clients.schedule import Schedule
 
 _today = Simulation.__init__
 _compare = Simulation.compare

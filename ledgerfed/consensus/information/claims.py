@@ -14,7 +14,7 @@ Rules; an honest update has R'R = X'X / s2 and R'z = X'y / s2 of n rows:
   up to 1: a trend, a level shift or a spike at an edge makes honest columns differ by any factor.
 
 The *misfit* is no gate of its own: it tells V7 and V8 whether an update has discounted itself for its
-distance from the base model (`exchange.random_effects`).
+distance from the base model (`data.regression.random_effects`).
 
 An attacker who invents a whole series and trains on it passes. On a basis without lags (`ahead`) only
 the first two rules apply.
@@ -26,7 +26,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ledgerfed.aggregation.information import PRODUCT_SCALE, ExactInformation
+from ledgerfed.consensus.aggregation.information import PRODUCT_SCALE, ExactInformation
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel

@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ledgerfed.aggregation.information import ExactInformation
-from ledgerfed.aggregation.space import SPACES
+from ledgerfed.consensus.aggregation.information import ExactInformation
+from ledgerfed.consensus.aggregation.space import SPACES
 from ledgerfed.consensus.copies import Copied, Shown, by_seniority, find_copies, find_rings
 from ledgerfed.consensus.information.claims import are_consistent, claims_of, misfit
 from ledgerfed.consensus.information.stability import is_stable, largest_coefficient

@@ -8,7 +8,7 @@ Rules:
 - the k-th sum gets the share 2/(k + 1) of the new metric and of the step. From the MEMORY-th on the share
   stays the same, so old batches are forgotten geometrically;
 - the model's precision is that of its contributors with `rows_claimed` rows each, as
-  `forecasting.personalisation` expects, and its roots are contracted as in an open round.
+  `forecast.model.personalisation` expects, and its roots are contracted as in an open round.
 """
 
 from __future__ import annotations
@@ -17,8 +17,14 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Final
 
-from ledgerfed.aggregation.bounded_step import LARGEST_COEFFICIENT, Bounds, Slopes, stepped, symmetric
-from ledgerfed.aggregation.cholesky import UNIT, clamped, diagonal_matrix, exact
+from ledgerfed.consensus.aggregation.bounded_step import (
+    LARGEST_COEFFICIENT,
+    Bounds,
+    Slopes,
+    stepped,
+    symmetric,
+)
+from ledgerfed.consensus.aggregation.cholesky import UNIT, clamped, diagonal_matrix, exact
 from ledgerfed.consensus.information.stability import stabilise
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.fixedpoint import FixedVector
@@ -34,7 +40,7 @@ FLOOR: Final = ONE // 2
 """A sum counts as having at least this share of the metric in every direction."""
 MEMORY: Final = 8
 CLAIMED_PER_COLUMN: Final = 8
-"""Members differ, so further rows of one tell little about all (`exchange.random_effects`)."""
+"""Members differ, so further rows of one tell little about all (`data.regression.random_effects`)."""
 START_SCALE: Final = 16
 
 

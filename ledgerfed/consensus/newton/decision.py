@@ -3,8 +3,8 @@
 The method is GLORE's (Wu, Jiang, Kim and Ohno-Machado, JAMIA 19, 2012), with a ridge and robust weights.
 
 Rules:
-- a score is the share of its weight that an update should keep (`risk.trust`). V8 refuses an update whose
-  median score is below `score_floor`;
+- a score is the share of its weight that an update should keep (`risk.model.trust`). V8 refuses an update
+  whose median score is below `score_floor`;
 - its weight is that median, if above zero, times the full weight of `consensus.newton.sizes`;
 - from rules 7 on, any score above zero is good for the author's reputation: a large or unlike site may get a
   low one;
@@ -22,7 +22,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.aggregation.information import (
+from ledgerfed.consensus.aggregation.information import (
     PRODUCT_SCALE,
     Pooled,
     penalised,

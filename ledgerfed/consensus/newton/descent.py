@@ -10,7 +10,7 @@ Rules:
 - after the last step, the model is the mean of the later half. It has no precision. Until then the earlier
   model stays, and a round has no `fit`;
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
-  they take part (`risk.fit_patients`).
+  they take part (`risk.model.fit_patients`).
 
 Internal: it may change in any release.
 """
@@ -22,7 +22,7 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
-from ledgerfed.aggregation.cholesky import exact
+from ledgerfed.consensus.aggregation.cholesky import exact
 from ledgerfed.consensus.newton import agreement
 from ledgerfed.consensus.newton.gradient_steps import (
     MOST_CASES,

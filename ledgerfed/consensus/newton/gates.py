@@ -16,8 +16,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.aggregation.information import PRODUCT_SCALE, ExactInformation, aligned
-from ledgerfed.aggregation.space import Contribution
+from ledgerfed.consensus.aggregation.information import PRODUCT_SCALE, ExactInformation, aligned
+from ledgerfed.consensus.aggregation.space import Contribution
 from ledgerfed.consensus.copies import Copied, Shown, find_copies
 from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import Candidate, RoundInput, measured

@@ -22,8 +22,8 @@ from dataclasses import dataclass
 from math import isqrt
 from typing import Final
 
-from ledgerfed.aggregation.bounded_step import LARGEST_COEFFICIENT
-from ledgerfed.aggregation.cholesky import SCALE, UNIT, Exact, clamped, diagonal_matrix, exact, root
+from ledgerfed.consensus.aggregation.bounded_step import LARGEST_COEFFICIENT
+from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, clamped, diagonal_matrix, exact, root
 from ledgerfed.consensus.newton.sums import chosen_ridge
 from ledgerfed.protocol.descent import WEIGHT_BITS, Descent
 from ledgerfed.protocol.entry import Block

@@ -21,7 +21,7 @@ from itertools import pairwise
 from math import isqrt
 from typing import Final
 
-from ledgerfed.aggregation.logarithm import LOG_2, natural_log
+from ledgerfed.consensus.aggregation.logarithm import LOG_2, natural_log
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block

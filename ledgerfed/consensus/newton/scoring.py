@@ -14,7 +14,7 @@ from ledgerfed.protocol.score_inputs import ScoreInputs
 
 
 def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInputs:
-    """Return the inputs of `measures.step_scores` from what `pass_gates` gives a validator."""
+    """Return the inputs of `audit.results.step_scores` from what `pass_gates` gives a validator."""
     config = given.config
     opened = {c.index for c in candidates if c.opening is not None}
     unscored = tuple(GATED if index in opened else NOT_HELD for index in range(config.capacity))

@@ -6,7 +6,7 @@ Rules:
 - before rules 7, that is all that a member can earn;
 - from rules 7 on, its **full** weight brings its cases down to a common limit instead. This is the largest
   one under which all members together count at most GROWTH times as many cases as at their usual weights.
-  The scores say how much of the difference a member keeps (`measures.step_scores`).
+  The scores say how much of the difference a member keeps (`audit.results.step_scores`).
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.aggregation.information import ratio_cap
+from ledgerfed.consensus.aggregation.information import ratio_cap
 from ledgerfed.consensus.round_input import Candidate, RoundInput, information_of
 from ledgerfed.consensus.weights import earned_by_samples, influences
 from ledgerfed.protocol.score import ONE

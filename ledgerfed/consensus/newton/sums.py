@@ -23,8 +23,8 @@ from functools import lru_cache
 from math import isqrt
 from typing import Final
 
-from ledgerfed.aggregation.bounded_step import RADIUS, Bounds, Slopes, probes_of, stepped, symmetric
-from ledgerfed.aggregation.cholesky import SCALE, UNIT, Exact, diagonal_matrix, exact, root
+from ledgerfed.consensus.aggregation.bounded_step import RADIUS, Bounds, Slopes, probes_of, stepped, symmetric
+from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, diagonal_matrix, exact, root
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.fixedpoint import FixedVector

@@ -18,6 +18,7 @@ from dataclasses import dataclass, replace
 from ledgerfed.consensus.absence import absence
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.round_input import RoundInput
+from ledgerfed.consensus.secagg import Terms, is_near, valid_proofs
 from ledgerfed.consensus.secure.rules import BatchStart, SumRules, too_few
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
@@ -27,7 +28,6 @@ from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.secagg import Terms, is_near, valid_proofs
 
 
 @dataclass(frozen=True, slots=True)

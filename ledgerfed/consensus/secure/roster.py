@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from ledgerfed.consensus.secagg import choose_roster
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.quorum import at_least, one_honest
 from ledgerfed.protocol.score import ONE, ScoreVector
-from ledgerfed.secagg import choose_roster
 
 
 def roster_of(config: FederationConfig, reveals: Iterable[ScoreVector]) -> tuple[int, ...]:

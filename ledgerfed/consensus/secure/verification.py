@@ -16,6 +16,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from ledgerfed.consensus.round_input import RoundInput
+from ledgerfed.consensus.secagg import Terms, is_sum, valid_parts
+from ledgerfed.consensus.secagg.pedersen import POINT_BYTES
 from ledgerfed.consensus.secure.entries import Examined, examine
 from ledgerfed.consensus.secure.outcome import VerifiedSum
 from ledgerfed.consensus.secure.rules import OpenedTotal, SumRules
@@ -25,8 +27,6 @@ from ledgerfed.protocol.opened_sum import OpenedSum, part_digest, roster_digest,
 from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.signature import require_signer
-from ledgerfed.secagg import Terms, is_sum, valid_parts
-from ledgerfed.secagg.pedersen import POINT_BYTES
 
 
 class BoundError(VerificationError):

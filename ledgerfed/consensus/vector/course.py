@@ -17,8 +17,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from math import isqrt
 
-from ledgerfed.aggregation.integers import Integers
-from ledgerfed.aggregation.samples import (
+from ledgerfed.consensus.aggregation.integers import Integers
+from ledgerfed.consensus.aggregation.samples import (
     cosine,
     directions_gram,
     model_at,
@@ -26,7 +26,7 @@ from ledgerfed.aggregation.samples import (
     update_at,
     without_span,
 )
-from ledgerfed.aggregation.shards import MODEL_BITS, decode_shard, encode_shard
+from ledgerfed.consensus.aggregation.shards import MODEL_BITS, decode_shard, encode_shard
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.direction import has_bad_name
 from ledgerfed.consensus.vector.gates import vector_of

@@ -20,7 +20,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.aggregation.signs import Tally, tallies
+from ledgerfed.consensus.aggregation.signs import Tally, tallies
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.protocol.network_basis import read_network_basis

@@ -21,8 +21,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
 
-from ledgerfed.aggregation.shards import max_shard_bytes
-from ledgerfed.aggregation.vectors import squared_norm
+from ledgerfed.consensus.aggregation.shards import max_shard_bytes
+from ledgerfed.consensus.aggregation.vectors import squared_norm
 from ledgerfed.consensus.copies import Copied
 from ledgerfed.consensus.draw import STALLED
 from ledgerfed.consensus.open_rules import Rank

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ledgerfed.aggregation.optimized import optimized
-from ledgerfed.aggregation.stack import FACTOR_ONE
-from ledgerfed.aggregation.vectors import combined, steps
+from ledgerfed.consensus.aggregation.optimized import optimized
+from ledgerfed.consensus.aggregation.stack import FACTOR_ONE
+from ledgerfed.consensus.aggregation.vectors import combined, steps
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.protocol.network_basis import Training, read_network_basis

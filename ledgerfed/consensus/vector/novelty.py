@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ledgerfed.aggregation.cholesky import Exact
+from ledgerfed.consensus.aggregation.cholesky import Exact
 from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.protocol.score import weighted_median
 

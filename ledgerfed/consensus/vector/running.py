@@ -12,8 +12,8 @@ from dataclasses import dataclass, field, replace
 from math import isqrt
 from typing import Final
 
-from ledgerfed.aggregation.information import ratio_cap
-from ledgerfed.aggregation.samples import statistics_products
+from ledgerfed.consensus.aggregation.information import ratio_cap
+from ledgerfed.consensus.aggregation.samples import statistics_products
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.protocol.network_basis import read_network_basis

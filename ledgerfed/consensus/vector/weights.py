@@ -27,8 +27,8 @@ from dataclasses import dataclass, field, replace
 from math import isqrt
 from typing import Final
 
-from ledgerfed.aggregation.information import ratio_cap
-from ledgerfed.aggregation.vectors import gram, rule_weights
+from ledgerfed.consensus.aggregation.information import ratio_cap
+from ledgerfed.consensus.aggregation.vectors import gram, rule_weights
 from ledgerfed.consensus.round_input import Candidate, RoundInput, order_key
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.running import Statistics

@@ -5,20 +5,20 @@ from __future__ import annotations
 from dataclasses import astuple, replace
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, VerificationError
+from ledgerfed.membership.declared_sizes import founding_roster
 from ledgerfed.membership.objections import with_time_to_object
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.stakes import founding_roster
 from ledgerfed.membership.task import settings_class
-from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.charter import Charter, StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.replay.events import Genesis, LedgerEvent, OwnershipTransferred
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.protocol.transcript import genesis, registry_hash
-from ledgerfed.replay.events import Genesis, LedgerEvent, OwnershipTransferred
+from ledgerfed.transport import Peer
 
 
 def settings_of(proposal: StudyProposal) -> Settings:

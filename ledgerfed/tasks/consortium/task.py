@@ -13,15 +13,15 @@ from ledgerfed.membership.founder_file import NO_TABLE, Chosen, Founder, Founder
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.plain_rules import plain_configuration
 from ledgerfed.membership.settings import Settings
-from ledgerfed.node.agent import NodeAgent
-from ledgerfed.node.task import NodeTask, TaskMaker
+from ledgerfed.node.rounds.agent import NodeAgent
+from ledgerfed.node.rounds.task import NodeTask, TaskMaker
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.task import Recorder, Seat, Task
+from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.task import CONSORTIUM
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.task import Recorder, Seat, Task
-from ledgerfed.training.task import RoundStart
 
 _LATER: Final = "each study gets its own, with `ledgerfed study propose` or `approve`"
 

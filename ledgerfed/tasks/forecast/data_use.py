@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from itertools import compress
 
-from ledgerfed.exchange import Basis
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.tables.member import read_member, table_channels
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, modality_reads
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.withdrawal_record import read_record
-from ledgerfed.tables.member import read_member, table_channels
 
 
 def data_use(config: FederationConfig) -> DataUse:

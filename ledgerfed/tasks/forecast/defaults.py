@@ -1,8 +1,9 @@
 """The default configuration of a new federation that forecasts.
 
-It follows from the number of members and the basis, which `exchange.features` chooses. `init`, `simulate`,
-the demonstration and the attack tables all use it. The thresholds that depend on chance are derived in
-`tasks.forecast.thresholds`; `python -m studies.gate_limits` prints how near honest members come.
+It follows from the number of members and the basis, which `data.regression.features` chooses. `init`,
+`simulate`, the demonstration and the attack tables all use it. The thresholds that depend on chance are
+derived in `tasks.forecast.thresholds`; `python -m experiments.gate_limits` prints how near honest members
+come.
 """
 
 from __future__ import annotations
@@ -12,9 +13,8 @@ from dataclasses import replace
 from math import ceil
 from typing import Final
 
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.training.batches import rows_before, rows_between
-from ledgerfed.forecasting.training.public_start import public_start
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series.frequency import WEEK
 from ledgerfed.membership.defaults import (
     EARNED,
     GATES,
@@ -33,7 +33,8 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation
-from ledgerfed.series.frequency import WEEK
+from ledgerfed.tasks.forecast.model.training.batches import rows_before, rows_between
+from ledgerfed.tasks.forecast.model.training.public_start import public_start
 from ledgerfed.tasks.forecast.thresholds import derived
 
 BATCHES: Final = 4

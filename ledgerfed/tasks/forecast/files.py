@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.forecasting.accuracy import FOLDER
+from ledgerfed.tasks.forecast.model.accuracy import FOLDER
 
 EXTENT: Final = "extent.json"
 """How large the member's table has been (`tasks.forecast.table_extent`)."""

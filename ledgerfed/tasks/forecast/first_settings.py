@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from ledgerfed.data.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
+from ledgerfed.data.tables.profile import Survey
+from ledgerfed.data.tables.public_holidays import has_holidays
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.first_names import name_after
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
-from ledgerfed.tables.profile import Survey
-from ledgerfed.tables.public_holidays import has_holidays
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.settings import Decisions
 

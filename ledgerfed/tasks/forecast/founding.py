@@ -9,18 +9,18 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.basis import VARIATION
+from ledgerfed.data.regression.observed import observed_in
+from ledgerfed.data.tables.dataframe import Columns
+from ledgerfed.data.tables.member import MemberRows, read_member
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import VARIATION
-from ledgerfed.exchange.observed import observed_in
-from ledgerfed.forecasting.training.modalities import read_tables, settle_all
-from ledgerfed.forecasting.training.reading import read_rows
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import founded
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.dataframe import Columns
-from ledgerfed.tables.member import MemberRows, read_member
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.tasks.forecast.model.training.modalities import read_tables, settle_all
+from ledgerfed.tasks.forecast.model.training.reading import read_rows
 from ledgerfed.tasks.forecast.own_table import tell_table
 from ledgerfed.tasks.forecast.settings import Decisions
 

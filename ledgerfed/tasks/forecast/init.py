@@ -6,21 +6,21 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from ledgerfed.forecasting.named_fit import require_family
-from ledgerfed.forecasting.selection import AUTO
-from ledgerfed.forecasting.training.batches import rows_before
-from ledgerfed.forecasting.training.reading import survey_with
+from ledgerfed.data.tables.profile import Survey
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
 from ledgerfed.membership.table_options import valid_source
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.profile import Survey
 from ledgerfed.tasks.forecast.first_settings import FEWEST_PEOPLE, are_people, decide
 from ledgerfed.tasks.forecast.lines import with_options
 from ledgerfed.tasks.forecast.log_transform import in_logarithms
+from ledgerfed.tasks.forecast.model.named_fit import require_family
+from ledgerfed.tasks.forecast.model.selection import AUTO
+from ledgerfed.tasks.forecast.model.training.batches import rows_before
+from ledgerfed.tasks.forecast.model.training.reading import survey_with
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.table_task import about_privacy
 

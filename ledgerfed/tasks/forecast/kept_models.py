@@ -9,9 +9,9 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
-from ledgerfed.forecasting.result import Forecast
-from ledgerfed.forecasting.tried import COLUMNS, Tried, tried
 from ledgerfed.tasks.forecast.files import MODELS
+from ledgerfed.tasks.forecast.model.result import Forecast
+from ledgerfed.tasks.forecast.model.tried import COLUMNS, Tried, tried
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,34 +15,34 @@ from functools import partial
 import numpy as np
 
 from ledgerfed.consensus import RoundInput
+from ledgerfed.data.modalities.same_ids import count_different
+from ledgerfed.data.regression import model_to_theta
 from ledgerfed.errors import FitError
-from ledgerfed.exchange import model_to_theta
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading
-from ledgerfed.forecasting.training.scoring import give_verdicts
-from ledgerfed.forecasting.training.series_sum import series_updates
-from ledgerfed.forecasting.training.update import (
+from ledgerfed.node.rounds.agent import NodeAgent
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.fetching import Fetcher
+from ledgerfed.node.rounds.privacy import mode_of
+from ledgerfed.node.rounds.reporting import Reporter
+from ledgerfed.node.rounds.signing import Signing
+from ledgerfed.node.rounds.task import NodeTask, TaskMaker
+from ledgerfed.node.training.self_check import unless_refused
+from ledgerfed.node.training.task import RoundStart
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.replay.rounds import CertifiedRound
+from ledgerfed.tasks.forecast.families import Family
+from ledgerfed.tasks.forecast.local_data import Newest, OwnRows
+from ledgerfed.tasks.forecast.min_cohort import SeriesBehind, blurred
+from ledgerfed.tasks.forecast.model.training.local import LocalModel, PreparedSeries, Reading
+from ledgerfed.tasks.forecast.model.training.scoring import give_verdicts
+from ledgerfed.tasks.forecast.model.training.series_sum import series_updates
+from ledgerfed.tasks.forecast.model.training.update import (
     TrainingContext,
     UpdateMaker,
     honest_update,
     training_contexts,
 )
-from ledgerfed.modalities.same_ids import count_different
-from ledgerfed.models import Family
-from ledgerfed.node.agent import NodeAgent
-from ledgerfed.node.chain_view import ChainView
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.fetching import Fetcher
-from ledgerfed.node.privacy import mode_of
-from ledgerfed.node.reporting import Reporter
-from ledgerfed.node.signing import Signing
-from ledgerfed.node.task import NodeTask, TaskMaker
-from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.payload import Update
-from ledgerfed.replay.rounds import CertifiedRound
-from ledgerfed.tasks.forecast.local_data import Newest, OwnRows
-from ledgerfed.tasks.forecast.min_cohort import SeriesBehind, blurred
-from ledgerfed.training.self_check import unless_refused
-from ledgerfed.training.task import RoundStart
 
 
 def forecast_task(

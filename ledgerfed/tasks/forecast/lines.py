@@ -6,9 +6,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from ledgerfed.data.regression.basis import PAST
+from ledgerfed.data.regression.observed import Observed
+from ledgerfed.data.series.frequency import Frequency, Rule
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange.basis import PAST
-from ledgerfed.exchange.observed import Observed
 from ledgerfed.membership.founder_file import (
     FounderFile,
     Lines,
@@ -24,7 +25,6 @@ from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.options import settings_of
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import RISK
-from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.tasks.forecast.options import ForecastOptions
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 

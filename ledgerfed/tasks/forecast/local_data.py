@@ -3,7 +3,7 @@
 Rules:
 - the rows are read when a round opens, and while it stays open whenever their file has changed, every
   quarter of the commit window, and every minute on a chain that rests: new rows are what a node waits for
-  (`node.round_trigger`);
+  (`node.rounds.round_trigger`);
 - an error in the rows stops the node at its start; later it is reported, and the node goes on with the rows
   that it read before;
 - a series that the member's named family does not fit gets the selected one, which is reported;
@@ -18,20 +18,20 @@ from typing import Final, Protocol, runtime_checkable
 
 import numpy as np
 
+from ledgerfed.data.modalities.same_ids import merged_note
+from ledgerfed.data.series.arrays import Integers
 from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
-from ledgerfed.forecasting.named_fit import fit_or_select, selected_for_update, unselected
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading, own_family
-from ledgerfed.modalities.same_ids import merged_note
-from ledgerfed.models import Family
-from ledgerfed.node.chain_view import ChainView
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.reporting import EVER, OLD_ROWS, Reporter
-from ledgerfed.node.signing import Signing
-from ledgerfed.node.trainer import SEEN
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.reporting import EVER, OLD_ROWS, Reporter
+from ledgerfed.node.rounds.signing import Signing
+from ledgerfed.node.rounds.trainer import SEEN
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
+from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.released import keep_released
-from ledgerfed.replay.rounds import CertifiedRound
-from ledgerfed.series.arrays import Integers
+from ledgerfed.tasks.forecast.families import Family
+from ledgerfed.tasks.forecast.model.named_fit import fit_or_select, selected_for_update, unselected
+from ledgerfed.tasks.forecast.model.training.local import LocalModel, PreparedSeries, Reading, own_family
 
 _BEFORE_ALL: Final = -(1 << 62)
 Newest = dict[str, int]

@@ -9,17 +9,17 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.features import lagged_columns
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.standardise import FEWEST_CHANGES as FEWEST_CHANGES
+from ledgerfed.data.series.standardise import log_gain
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.exchange import Basis
-from ledgerfed.exchange.features import lagged_columns
-from ledgerfed.forecasting.candidates import Candidates
-from ledgerfed.forecasting.multistep import paths
-from ledgerfed.forecasting.views import MOST_PATHS, adjusted_view
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.models.intermittent import is_intermittent
-from ledgerfed.series import Panel
-from ledgerfed.series.standardise import FEWEST_CHANGES as FEWEST_CHANGES
-from ledgerfed.series.standardise import log_gain
+from ledgerfed.tasks.forecast.families.intermittent import is_intermittent
+from ledgerfed.tasks.forecast.model.candidates import Candidates
+from ledgerfed.tasks.forecast.model.multistep import paths
+from ledgerfed.tasks.forecast.model.views import MOST_PATHS, adjusted_view
 
 CLEARLY: Final = 0.95
 """The largest ratio of the errors, in logarithms to in the target's unit, that counts as clearly better."""

@@ -13,30 +13,30 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 import numpy as np
 
+from ledgerfed.data.gain import Gain
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.tables.member import MemberRows, read_member
 from ledgerfed.errors import NotFoundError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.accuracy import accuracy, gain_from_joining, kept
-from ledgerfed.forecasting.frame import TIME, forecast_columns
-from ledgerfed.forecasting.network import Shared
-from ledgerfed.forecasting.plugins import added_models
-from ledgerfed.forecasting.predict import forecast_all
-from ledgerfed.forecasting.result import Forecast, Forecasts
-from ledgerfed.forecasting.training.reading import read_rows
-from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import checked_horizon
-from ledgerfed.measures.gain import Gain
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.member_record import Files, MemberData, refusals, remembered
+from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.storage.member_record import Files, MemberData, refusals, remembered
-from ledgerfed.runtime.task import task_for
 from ledgerfed.store import BlobStore
-from ledgerfed.tables.member import MemberRows, read_member
+from ledgerfed.tasks.forecast.model.accuracy import accuracy, gain_from_joining, kept
+from ledgerfed.tasks.forecast.model.frame import TIME, forecast_columns
+from ledgerfed.tasks.forecast.model.network import Shared
+from ledgerfed.tasks.forecast.model.plugins import added_models
+from ledgerfed.tasks.forecast.model.predict import forecast_all
+from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts
+from ledgerfed.tasks.forecast.model.training.reading import read_rows
+from ledgerfed.tasks.forecast.model.tried import tried_columns
 from ledgerfed.tasks.forecast.table_extent import shrunk_note
 from ledgerfed.tasks.products import is_risk, require_own_data
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals

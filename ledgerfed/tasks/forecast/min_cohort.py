@@ -15,24 +15,24 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, Final
 
+from ledgerfed.data.modalities.same_ids import count_different, spellings
+from ledgerfed.data.regression.random_effects import add_up
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange.random_effects import add_up
-from ledgerfed.modalities.same_ids import count_different, spellings
-from ledgerfed.node.chain_view import ChainView
-from ledgerfed.node.reporting import NO_UPDATE, Reporter
-from ledgerfed.node.signing import Signing
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.reporting import NO_UPDATE, Reporter
+from ledgerfed.node.rounds.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.payload import Update, decode_update, encode_update, update_hash
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
 from ledgerfed.released import keep_released
-from ledgerfed.series.arrays import Floats
 from ledgerfed.tasks.forecast.local_data import Newest, OwnRows
 
 BLUR: Final = ONE // 1024
 """The largest noise added to a score. A validator's scores have a standard deviation of 0.2
-(`studies/privacy.py`)."""
+(`experiments/privacy.py`)."""
 _BEHIND: Final = "behind"
 Check = Callable[[Update], Update]
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from ledgerfed.forecasting.selection import named_family
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import Summands, TaskMaker
+from ledgerfed.node.runtime.node_setup import member_data
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.member_record import continued
+from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.runtime.node_setup import member_data
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.member_record import continued
-from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.forecast.learner import forecast_task
 from ledgerfed.tasks.forecast.local_data import OwnRows
+from ledgerfed.tasks.forecast.model.selection import named_family
 from ledgerfed.tasks.forecast.own_table import OwnTable
 from ledgerfed.tasks.forecast.refresh import ForecastRecord
 

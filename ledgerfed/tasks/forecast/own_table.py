@@ -12,17 +12,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.training.local import Reading
-from ledgerfed.forecasting.training.reading import read_rows, usable
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.storage.inputs import file_stamp
-from ledgerfed.tables.source import Source
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.tables.source import Source
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.inputs import file_stamp
+from ledgerfed.tasks.forecast.model.training.local import Reading
+from ledgerfed.tasks.forecast.model.training.reading import read_rows, usable
 from ledgerfed.tasks.forecast.table_extent import watch_table
 
 if TYPE_CHECKING:
-    from ledgerfed.tables.member import MemberRows
+    from ledgerfed.data.tables.member import MemberRows
 
 SETTLED_SECONDS: Final = 3.0
 """A file may change again without a new stamp for so long: some file systems count in steps of 2 seconds."""
@@ -75,7 +75,7 @@ class OwnTable:
 
 def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:
     """Say what of a member's table is used, and whether it has series enough to send anything."""
-    from ledgerfed.modalities.same_ids import count_different
+    from ledgerfed.data.modalities.same_ids import count_different
     from ledgerfed.tasks.forecast.min_cohort import shortage
 
     for note in rows.notes:

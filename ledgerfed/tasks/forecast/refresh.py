@@ -15,16 +15,16 @@ from typing import Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import DiskFullError
-from ledgerfed.forecasting.accuracy import LEVELS, is_kept, keep
-from ledgerfed.node import NodeAgent, Progress
+from ledgerfed.node.rounds import NodeAgent, Progress
+from ledgerfed.node.runtime.progress import Reporter, round_in_words
+from ledgerfed.node.runtime.storage.inputs import file_stamp
+from ledgerfed.node.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.progress import Reporter, round_in_words
-from ledgerfed.runtime.storage.inputs import file_stamp
-from ledgerfed.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.tasks.forecast.kept_models import is_outdated, keep_models
 from ledgerfed.tasks.forecast.member import Member
+from ledgerfed.tasks.forecast.model.accuracy import LEVELS, is_kept, keep
 from ledgerfed.tasks.forecast.table_extent import watch_table
 
 SETTLED_SECONDS: Final = 5.0

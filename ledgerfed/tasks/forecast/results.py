@@ -5,15 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.audit.results.value import Curve, LineChart, Results, Table
+from ledgerfed.data.series.frequency import Rule
 from ledgerfed.errors import NotFoundError
-from ledgerfed.forecasting.accuracy import LEVELS, kept, newest_forecasts
-from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band
-from ledgerfed.measures.results import Curve, LineChart, Results, Table
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.series.frequency import Rule
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.member import open_node
+from ledgerfed.tasks.forecast.model.accuracy import LEVELS, kept, newest_forecasts
+from ledgerfed.tasks.forecast.model.frame import MODEL, SERIES, TIME, band
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -5,22 +5,22 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any, Final, Self
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.basis import ANY, HELD, PAST, VARIATION, ChannelTerm
+from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.regression.observed import Observed
+from ledgerfed.data.series.frequency import YEAR, Frequency, Rule
+from ledgerfed.data.tables.countries import require_country
+from ledgerfed.data.tables.dataframe import KNOWN
+from ledgerfed.data.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import ANY, HELD, PAST, VARIATION, ChannelTerm
-from ledgerfed.exchange.features import shared_columns
-from ledgerfed.exchange.observed import Observed
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.released import keep_positions
-from ledgerfed.series.frequency import YEAR, Frequency, Rule
-from ledgerfed.tables.countries import require_country
-from ledgerfed.tables.dataframe import KNOWN
-from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 
 LONGEST_STEP: Final = 100 * YEAR

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ledgerfed.exchange.basis import PAST
+from ledgerfed.data.regression.basis import PAST
 from ledgerfed.membership.modality_tables import settings_of, spelled
 from ledgerfed.membership.settings_words import in_words
-from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.tasks.forecast.init import choices_of, surveyed
 from ledgerfed.tasks.forecast.lines import with_options
 from ledgerfed.tasks.forecast.settings import Decisions

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from ledgerfed.forecasting.training.sums import ForecastSums
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.secure.sums import NodeSums
-from ledgerfed.node.task import Summands
+from ledgerfed.data.series import Panel
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.secure.sums import NodeSums
+from ledgerfed.node.rounds.task import Summands
 from ledgerfed.released import keep_released
-from ledgerfed.series import Panel
 from ledgerfed.tasks.forecast.local_data import OwnRows
+from ledgerfed.tasks.forecast.model.training.sums import ForecastSums
 
 
 class NodeForecastSums(NodeSums):

@@ -20,13 +20,13 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.tables.member import MemberRows
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import shown_url
 from ledgerfed.limits import some_of
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import write_record
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import write_record
-from ledgerfed.tables.member import MemberRows
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.files import EXTENT
 
 SHRUNK: Final = "shrunk"

@@ -8,33 +8,33 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.audit.results.value import Results
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.tables.profile import require_magnitude
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.named_fit import require_family
-from ledgerfed.forecasting.plugins import model_files
-from ledgerfed.forecasting.training.reading import read_rows, usable
-from ledgerfed.measures.results import Results
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import Summands, TaskMaker
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.task import Recorder, Seat, Task
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.task import Recorder, Seat, Task
-from ledgerfed.tables.profile import require_magnitude
 from ledgerfed.tasks.forecast import data_use, init, node, successor
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, set_forecasts_aside
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
 from ledgerfed.tasks.forecast.lines import forecast_lines, read_decisions
 from ledgerfed.tasks.forecast.member import Member, open_node
+from ledgerfed.tasks.forecast.model.named_fit import require_family
+from ledgerfed.tasks.forecast.model.plugins import model_files
+from ledgerfed.tasks.forecast.model.training.reading import read_rows, usable
 from ledgerfed.tasks.forecast.options import GROUPS
 from ledgerfed.tasks.forecast.own_table import tell_table
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions

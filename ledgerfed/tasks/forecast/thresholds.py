@@ -2,7 +2,7 @@
 
 Each is the value that an honest update exceeds with a probability of FALSE_REJECTION at most, given the
 number of columns d, the number of members, and the fewest rows that an update may claim, 3 d.
-docs/protocol/information.md has the formulas, and `python -m studies.honest_admission` measures the rate.
+docs/protocol/information.md has the formulas, and `python -m experiments.honest_admission` measures the rate.
 """
 
 from __future__ import annotations
@@ -12,11 +12,11 @@ from dataclasses import replace
 from statistics import NormalDist
 from typing import Final
 
-from ledgerfed.exchange.own_error import MOST_FOR_NOISE, TWINS, least_variance, nearest
-from ledgerfed.exchange.random_effects import FAINTEST
-from ledgerfed.forecasting.training.discount import FROM_BASE
+from ledgerfed.data.regression.own_error import MOST_FOR_NOISE, TWINS, least_variance, nearest
+from ledgerfed.data.regression.random_effects import FAINTEST
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, Gates
 from ledgerfed.protocol.score import ONE
+from ledgerfed.tasks.forecast.model.training.discount import FROM_BASE
 
 FALSE_REJECTION: Final = 0.001
 """How often one gate may refuse an honest update."""
@@ -37,7 +37,7 @@ def derived(fixed: Gates, width: int, members: int, rate: float = FALSE_REJECTIO
 def twin_distance(width: int, compared: int, rate: float) -> float:
     """Return how near an honest update comes to any of so many others at this `rate` (Bonferroni).
 
-    Every honest update has an error of its own, of a known least variance (`exchange.own_error`).
+    Every honest update has an error of its own, of a known least variance (`data.regression.own_error`).
     """
     variance = min(least_variance(width), MOST_FOR_NOISE)
     return min(TWINS, variance * nearest(width, rate / compared))

@@ -7,8 +7,8 @@ from typing import Any, Final
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.vector_plan import TURNED_OFF, NetworkPlan
-from ledgerfed.neural.flower.hosting import Survey
 from ledgerfed.protocol.optimizer import PROXIMAL_MU
+from ledgerfed.tasks.network.clients.flower.hosting import Survey
 
 _UNLIKE_FLOWER: Final = (
     "unlike in Flower, every member evaluates, gates may reject an update, a long one is clipped, and its "

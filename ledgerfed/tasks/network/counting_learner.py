@@ -1,12 +1,12 @@
-"""Tells a member's learner which model each round makes (`neural.round_config`)."""
+"""Tells a member's learner which model each round makes (`network.clients.round_config`)."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
-from ledgerfed.neural.round_config import RoundNumber
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
+from ledgerfed.tasks.network.clients.round_config import RoundNumber
 
 
 @dataclass(frozen=True, slots=True, eq=False)

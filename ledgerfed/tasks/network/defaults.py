@@ -39,7 +39,7 @@ NETWORK_GATES: Final = replace(
     regret_limit=ONE // 5,
 )
 """An update from a member five times slower keeps half of its weight. The two scores stand for a loss about
-64 times, and a quarter above, that of the usual update (`neural.scoring`)."""
+64 times, and a quarter above, that of the usual update (`network.clients.scoring`)."""
 NETWORK_WINDOWS: Final = replace(WINDOWS, score=300, certify=120)
 """Shards travel and are evaluated within `score`, and are combined within `certify`."""
 _USUAL: Final = Training()

@@ -17,7 +17,7 @@ APP_STATE: Final = "app-state.safetensors"
 OWN_MODEL: Final = "own-model.safetensors"
 """The model of a member that distils."""
 PERSONAL: Final = "personal.safetensors"
-"""The layers and other arrays that a member's client keeps to itself (`neural.personal`)."""
+"""The layers and other arrays that a member's client keeps to itself (`network.clients.personal`)."""
 
 
 def note_certified(directory: Path, manifests: Mapping[int, bytes]) -> None:

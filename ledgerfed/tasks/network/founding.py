@@ -22,21 +22,21 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.membership.vector_plan import TURNED_OFF, NetworkPlan
-from ledgerfed.neural.client_calls import Array
-from ledgerfed.neural.clients import ClientLearner, basis_of, found, to_arrays
-from ledgerfed.neural.distillation import found_distillation
-from ledgerfed.neural.flower.hosting import AppMember, HostedApp, Survey
-from ledgerfed.neural.flower.learner import NO_DISTILLATION, NO_LOSS, first_model
-from ledgerfed.neural.learner import Vector
-from ledgerfed.neural.public_set import read_public
-from ledgerfed.neural.vectors import read_model
-from ledgerfed.neural.worker import WorkerClient
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import BASIS, BLOCK_SECONDS, founded
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import vector_model
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import BASIS, BLOCK_SECONDS, founded
 from ledgerfed.store import BlobStore
+from ledgerfed.tasks.network.clients.client_calls import Array
+from ledgerfed.tasks.network.clients.clients import ClientLearner, basis_of, found, to_arrays
+from ledgerfed.tasks.network.clients.distillation import found_distillation
+from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp, Survey
+from ledgerfed.tasks.network.clients.flower.learner import NO_DISTILLATION, NO_LOSS, first_model
+from ledgerfed.tasks.network.clients.learner import Vector
+from ledgerfed.tasks.network.clients.public_set import read_public
+from ledgerfed.tasks.network.clients.vectors import read_model
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.own_config import config_of, try_config
 from ledgerfed.tasks.network.own_learners import loading
 from ledgerfed.tasks.network.settings import NetworkDecisions

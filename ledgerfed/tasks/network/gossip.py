@@ -1,4 +1,4 @@
-"""Exchanges a node's gossip steps with its neighbours in the topology (`neural.gossip` has the method).
+"""Exchanges a node's gossip steps with its neighbours in the topology (`clients.gossip` has the method).
 
 Rules:
 - a `gossip` request names a base model, a round, a step and a shard. The answer is that shard of the newest
@@ -18,17 +18,17 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.aggregation.shards import max_shard_bytes
+from ledgerfed.consensus.aggregation.shards import max_shard_bytes
 from ledgerfed.consensus.draw import drawn
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.neural.gossip import Shown, distrusted, gossip
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.tasks.network.clients.gossip import Shown, distrusted, gossip
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 
 if TYPE_CHECKING:
-    from ledgerfed.node.context import NodeContext
+    from ledgerfed.node.rounds.context import NodeContext
 
 GOSSIP: Final = "gossip"
 NEVER: Final = b"-"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ledgerfed.measures.round_metrics import COLUMNS, LOSS, RoundMetrics, mean_rows, member_rows
+from ledgerfed.store.round_metrics import COLUMNS, LOSS, RoundMetrics, mean_rows, member_rows
 
 if TYPE_CHECKING:
     import pandas as pd

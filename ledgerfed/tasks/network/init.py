@@ -13,10 +13,10 @@ from ledgerfed.membership.course_notes import draw_notes
 from ledgerfed.membership.founder_file import NO_TABLE, Founder
 from ledgerfed.membership.secure_settings import promises
 from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.runtime.progress import CallbackReporter, NodeEvent, Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.tasks.network.app_plan import plan_with_app
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.settings import MOST_SECONDS, NetworkDecisions, model_in_words

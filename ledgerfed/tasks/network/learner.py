@@ -1,8 +1,8 @@
 """A network in a node: the member's learner trains and scores beside the agent, which never waits for it.
 
-The node trains in every round for which it is drawn, until the training is finished (`node.course`), and
-scores in all. `tasks.network.training` makes its updates, `tasks.network.scoring` its scores, and
-`node.pacing` says how long the others wait for either.
+The node trains in every round for which it is drawn, until the training is finished (`node.rounds.course`),
+and scores in all. `tasks.network.training` makes its updates, `tasks.network.scoring` its scores, and
+`node.rounds.pacing` says how long the others wait for either.
 """
 
 from __future__ import annotations
@@ -13,21 +13,21 @@ from dataclasses import replace
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.membership.course_notes import draw_notes
-from ledgerfed.neural.early_stopping import has_stalled
-from ledgerfed.neural.learner import Learner
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.pacing import Pacing
-from ledgerfed.node.task import NodeTask
-from ledgerfed.node.work import PendingError
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.pacing import Pacing
+from ledgerfed.node.rounds.task import NodeTask
+from ledgerfed.node.rounds.work import PendingError
+from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.released import keep_released
+from ledgerfed.tasks.network.clients.early_stopping import has_stalled
+from ledgerfed.tasks.network.clients.learner import Learner
 from ledgerfed.tasks.network.counting_learner import CountingLearner
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.scoring import OwnLoss, Scoring
 from ledgerfed.tasks.network.shared_learner import SharedLearner
 from ledgerfed.tasks.network.training import Training
-from ledgerfed.training.task import RoundStart
 
 
 class NodeNetwork(NodeTask):

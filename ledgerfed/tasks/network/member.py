@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.files import require_spared
-from ledgerfed.measures.round_metrics import standing
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
-from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.store import BlobStore
 from ledgerfed.store.metrics import StoredMetrics, read_metrics
+from ledgerfed.store.round_metrics import standing
 from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals
@@ -30,7 +30,7 @@ from ledgerfed.tasks.withdrawal import WithoutWithdrawals
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.neural.client_calls import Array
+    from ledgerfed.tasks.network.clients.client_calls import Array
 
 
 _WHERE_MODELS_ARE: Final = {
@@ -113,14 +113,14 @@ class NetworkMember(WithoutWithdrawals):
 
     def parameters(self, number: int | None = None) -> list[Array]:
         """Return a certified model as a client takes it; where members distil, these are predictions."""
-        from ledgerfed.neural.clients import to_arrays
-        from ledgerfed.neural.vectors import read_model
+        from ledgerfed.tasks.network.clients.clients import to_arrays
+        from ledgerfed.tasks.network.clients.vectors import read_model
 
         return to_arrays(self.basis.tensors, read_model(self.basis, self._whole(number), self._get))
 
     def save(self, path: str | os.PathLike[str], number: int | None = None) -> None:
         """Write a certified model as safetensors; ConfigurationError: the file is one of the node's."""
-        from ledgerfed.neural.export import write_safetensors
+        from ledgerfed.tasks.network.clients.export import write_safetensors
 
         require_spared(node_inputs(self.directory), [Path(path)])
         number = self.last_round() if number is None else number
@@ -133,7 +133,7 @@ class NetworkMember(WithoutWithdrawals):
 
     def rows(self) -> list[dict[str, Any]]:
         """Return the rows of `rounds`."""
-        from ledgerfed.runtime.storage.member_record import refusals
+        from ledgerfed.node.runtime.storage.member_record import refusals
 
         names = self._file().names
         return [

@@ -7,12 +7,12 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from ledgerfed.files import require_spared
-from ledgerfed.measures.round_metrics import RoundMetrics, name_of
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.tracking_uri import OFF, SQLITE
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.store.round_metrics import RoundMetrics, name_of
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.tracking import TrackedRun, Tracker

@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.measures.round_metrics import EVALUATE, FIT, LOSS, RoundMetrics, apart_from, encodable
-from ledgerfed.neural.learner import Evaluated, Trained
-from ledgerfed.training.task import RoundStart
+from ledgerfed.node.training.task import RoundStart
+from ledgerfed.store.round_metrics import EVALUATE, FIT, LOSS, RoundMetrics, apart_from, encodable
+from ledgerfed.tasks.network.clients.learner import Evaluated, Trained
 
 MOST_NAMES: Final = 128
 LONGEST_NAME: Final = 100
@@ -46,7 +46,7 @@ class MetricsLog:
             self._continue(directory)
 
     def entries(self) -> tuple[RoundMetrics, ...]:
-        """Return the entries as they came, of whatever branch (`measures.round_metrics.standing`)."""
+        """Return the entries as they came, of whatever branch (`store.round_metrics.standing`)."""
         with self._lock:
             return tuple(self._entries)
 

@@ -10,15 +10,15 @@ from pathlib import Path
 from ledgerfed.errors import FitError
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.neural.flower.hosting import AppMember, HostedApp, Survey
-from ledgerfed.neural.flower.learner import NO_DISTILLATION, AppLearner
-from ledgerfed.neural.flower.state import AppState
-from ledgerfed.neural.round_config import MemberConfig, with_keys
-from ledgerfed.neural.worker import WorkerClient
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.tasks.network.app_plan import about_client, differences_from, proximal_in_force
+from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp, Survey
+from ledgerfed.tasks.network.clients.flower.learner import NO_DISTILLATION, AppLearner
+from ledgerfed.tasks.network.clients.flower.state import AppState
+from ledgerfed.tasks.network.clients.round_config import MemberConfig, with_keys
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.files import APP_STATE
 from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork

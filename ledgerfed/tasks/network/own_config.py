@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.neural.round_config import MemberConfig, with_keys
-from ledgerfed.neural.worker import WorkerClient
+from ledgerfed.tasks.network.clients.round_config import MemberConfig, with_keys
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 
 
 def config_of(client: OwnClient, worker: WorkerClient) -> MemberConfig:

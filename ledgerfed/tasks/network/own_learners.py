@@ -10,16 +10,16 @@ from typing import Any
 
 from ledgerfed.errors import ConfigurationError, FitError
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.neural.clients import ClientLearner
-from ledgerfed.neural.distillation import DistillingLearner
-from ledgerfed.neural.learner import Learner
-from ledgerfed.neural.personal import PersonalFile
-from ledgerfed.neural.public_set import read_public
-from ledgerfed.neural.worker import WorkerClient
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import CLIENT_LOG
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.directory import CLIENT_LOG
+from ledgerfed.tasks.network.clients.clients import ClientLearner
+from ledgerfed.tasks.network.clients.distillation import DistillingLearner
+from ledgerfed.tasks.network.clients.learner import Learner
+from ledgerfed.tasks.network.clients.personal import PersonalFile
+from ledgerfed.tasks.network.clients.public_set import read_public
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.files import OWN_MODEL, PERSONAL
 from ledgerfed.tasks.network.own_app import OwnApp
 from ledgerfed.tasks.network.own_config import config_of, try_config

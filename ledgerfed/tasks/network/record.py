@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from ledgerfed.node import NodeAgent, Progress
+from ledgerfed.node.rounds import NodeAgent, Progress
+from ledgerfed.node.runtime.progress import round_in_words
+from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.runtime.progress import round_in_words
-from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.network.files import note_certified
 from ledgerfed.tasks.network.member import certified_in
 from ledgerfed.tasks.network.size_notes import SizeNotes

@@ -11,13 +11,13 @@ from dataclasses import dataclass
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import FitError, NotFoundError
-from ledgerfed.neural.learner import Evaluated
-from ledgerfed.neural.task import NetworkTask
-from ledgerfed.neural.vectors import read_model
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.pacing import Pace, Stopwatch
-from ledgerfed.node.work import PendingError
-from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.pacing import Pace, Stopwatch
+from ledgerfed.node.rounds.work import PendingError
+from ledgerfed.protocol.replay.rounds import CertifiedRound
+from ledgerfed.tasks.network.clients.learner import Evaluated
+from ledgerfed.tasks.network.clients.task import NetworkTask
+from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
 from ledgerfed.tasks.network.training import Drafts

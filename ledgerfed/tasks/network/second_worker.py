@@ -17,8 +17,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
-from ledgerfed.neural.worker import WorkerClient
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 
 GRACE: Final = 2.0
 """Seconds for which scoring waits for the end of a training, before it turns to a second worker."""

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from math import ceil
 from typing import Annotated, ClassVar, Final, Self
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Settings
@@ -20,7 +21,6 @@ from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import TRANSFORMER
 from ledgerfed.released import keep_positions
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
 
 NO_SECURE_SUMS: Final = (

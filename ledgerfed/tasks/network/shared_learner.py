@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.released import keep_released
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 
 
 class DismissedError(LedgerFedError):

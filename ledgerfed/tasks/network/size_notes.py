@@ -6,15 +6,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.measures.network_credit import AS_UNLIKE, LOST, Claim, was_excused, why_unearned
-from ledgerfed.measures.network_sizes import vote_for
+from ledgerfed.audit.results.network_credit import AS_UNLIKE, LOST, Claim, was_excused, why_unearned
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
-from ledgerfed.node import Progress
-from ledgerfed.node.chain_view import ChainView
+from ledgerfed.membership.size_notes import vote_for
+from ledgerfed.node.rounds import Progress
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.task import Seat
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.runtime.storage.directory import require_founded
-from ledgerfed.runtime.task import Seat
 
 GROWTH: Final = 1.25
 """A short claim is told again once it has grown by this factor."""

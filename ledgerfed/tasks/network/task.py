@@ -7,17 +7,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.founding import Genesis, client_genesis, in_scratch
 from ledgerfed.tasks.network.init import client_founder, measured
 from ledgerfed.tasks.network.lines import (

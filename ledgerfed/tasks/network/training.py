@@ -15,16 +15,16 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.consensus.draw import has_draws
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
-from ledgerfed.neural.task import NetworkTask
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.pacing import Pace, Stopwatch
-from ledgerfed.node.shards import Shards
-from ledgerfed.node.work import PendingError
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.pacing import Pace, Stopwatch
+from ledgerfed.node.rounds.shards import Shards
+from ledgerfed.node.rounds.work import PendingError
+from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate, decode_vector
+from ledgerfed.tasks.network.clients.task import NetworkTask
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
-from ledgerfed.training.task import RoundStart
 
 if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore

@@ -9,8 +9,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import ClassVar
 
+from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.measures.results import Results
 from ledgerfed.membership.course_notes import course_in_words
 from ledgerfed.membership.data_use import DataUse
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, comments_of, setting_lines
@@ -19,17 +19,17 @@ from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import TaskMaker
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import TaskMaker
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.task import Recorder, Seat, Task, refuse_options
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.protocol.totals import Stake
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.task import Recorder, Seat, Task, refuse_options
 from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
 from ledgerfed.tasks.network.files import APP_STATE, CERTIFIED, OWN_MODEL, PERSONAL

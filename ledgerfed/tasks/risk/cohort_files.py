@@ -9,20 +9,20 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.data.modalities.encoder import Work
+from ledgerfed.data.tables.read import files_of
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.membership.modality_tables import Places
-from ledgerfed.modalities.encoder import Work
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.cohort import Cohort, read_cohort
-from ledgerfed.risk.data import RiskData
-from ledgerfed.risk.disclosure import shortage
-from ledgerfed.risk.one_table import own_encoding
-from ledgerfed.risk.own_settings import OwnSettings
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.storage.inputs import file_stamp
-from ledgerfed.tables.read import files_of
-from ledgerfed.tables.source import Source
+from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
+from ledgerfed.tasks.risk.model.data import RiskData
+from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.one_table import own_encoding
+from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 
 SETTLED_SECONDS: Final = 3.0
 """Files are read when they have stayed as they are for so long: a program may be writing several."""

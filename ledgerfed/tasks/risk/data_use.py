@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, columns_read, modality_reads
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
-from ledgerfed.risk.data import labelled, read_tables
-from ledgerfed.risk.fit_patients import MOST_ANSWERS, MOST_FITS
-from ledgerfed.risk.one_table import joined_by, own_encoding
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.withdrawal_record import read_record
 from ledgerfed.tasks.risk.cohort_files import risk_data
+from ledgerfed.tasks.risk.model.data import labelled, read_tables
+from ledgerfed.tasks.risk.model.fit_patients import MOST_ANSWERS, MOST_FITS
+from ledgerfed.tasks.risk.model.one_table import joined_by, own_encoding
 from ledgerfed.tasks.table_patients import named_patients, table_patients
 
 

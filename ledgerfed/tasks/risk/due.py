@@ -13,14 +13,14 @@ from dataclasses import dataclass
 from itertools import takewhile
 
 from ledgerfed.consensus.reputation import influence
-from ledgerfed.node.archive import Archive
+from ledgerfed.node.rounds.archive import Archive
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest, Reason
+from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.released import keep_released
-from ledgerfed.replay import FederationState
-from ledgerfed.risk.task import MOST_ROUNDS
+from ledgerfed.tasks.risk.model.task import MOST_ROUNDS
 
 
 @dataclass(frozen=True, slots=True)

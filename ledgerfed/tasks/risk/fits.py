@@ -19,17 +19,17 @@ from typing import Final
 
 from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.totals import totals_are_due
-from ledgerfed.modalities.same_ids import plain
-from ledgerfed.node.context import NodeContext
+from ledgerfed.data.modalities.same_ids import plain
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.training.spent import Span
+from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.descent import Descent, Stage
-from ledgerfed.risk.behind import Behind, Case, Present, changes
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.descent_task import DescentSums
-from ledgerfed.risk.sum_task import cases_of
 from ledgerfed.tasks.risk.fit_calls import FitCalls
-from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.tasks.risk.model.behind import Behind, Case, Present, changes
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.sum_task import cases_of
 
 NEW_SHARE: Final = 0.5
 _ROWS: Final = "fit rows"

@@ -12,21 +12,21 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
+from ledgerfed.data.modalities.encoder import Work
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.table_options import OF_SERIES, valid_source
-from ledgerfed.modalities.encoder import Work
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import BASIS, founded
+from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.founding import propose_basis
-from ledgerfed.risk.options import RiskOptions
-from ledgerfed.risk.units import FEWEST_VALUES
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import BASIS, founded
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import risk_data
+from ledgerfed.tasks.risk.model.founding import propose_basis
+from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.units import FEWEST_VALUES
 from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
@@ -37,7 +37,7 @@ def proposed(
     """Return the basis that the founder's files give now, and notes on it.
 
     With secure sums, it has only public ranges, unless the plan says `publish_units`.
-    `risk.founding.survey` explains `from_entry`.
+    `risk.model.founding.survey` explains `from_entry`.
     Raises:
         InvalidValueError: the files cannot be used; or units are missing, and `publish` is false.
         ConfigurationError: an encoder has other weights than the founder's settings name.

@@ -11,12 +11,11 @@ from tempfile import TemporaryDirectory
 from ledgerfed.membership.first_names import name_after
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.options import given_for
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.one_table import own_columns
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
-from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort
 from ledgerfed.tasks.risk.founding import (
     about_units,
@@ -25,6 +24,7 @@ from ledgerfed.tasks.risk.founding import (
     proposed,
     ranges_in_words,
 )
+from ledgerfed.tasks.risk.model.one_table import own_columns
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan, refuse_open_limits, require_fit
 from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.table_task import about_privacy

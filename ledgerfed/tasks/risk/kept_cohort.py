@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.node.reporting import EVER, OLD_ROWS, Reporter
-from ledgerfed.risk.cohort import Cohort
+from ledgerfed.node.rounds.reporting import EVER, OLD_ROWS, Reporter
+from ledgerfed.tasks.risk.model.cohort import Cohort
 
 
 class KeptCohort:

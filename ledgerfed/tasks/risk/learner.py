@@ -2,11 +2,11 @@
 
 Rules:
 - the cases behind an update are in the journal before it leaves, and the next update is made from cases that
-  differ from all of them by enough events, or from the same (`risk.disclosure`);
+  differ from all of them by enough events, or from the same (`risk.model.disclosure`);
 - a node has news while a round is due (`tasks.risk.due`), and when it may send other cases than those
   behind its update in the last certified round;
-- it calls for rounds until a refit lacks the cases that it has removed or corrected (`risk.refit`), also if
-  it may send nothing itself, and for MOST_ROUNDS at most;
+- it calls for rounds until a refit lacks the cases that it has removed or corrected (`risk.model.refit`),
+  also if it may send nothing itself, and for MOST_ROUNDS at most;
 - a member with too few events sends nothing, but scores the others and receives the model;
 - an error in the member's files stops the node at its start; later it is reported, and the node goes on with
   the cases that it read before.
@@ -22,25 +22,25 @@ from typing import Final
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.reporting import EVER, HELD_BACK, NO_UPDATE
-from ledgerfed.node.task import NodeTask
-from ledgerfed.node.work import PendingError
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.reporting import EVER, HELD_BACK, NO_UPDATE
+from ledgerfed.node.rounds.task import NodeTask
+from ledgerfed.node.rounds.work import PendingError
+from ledgerfed.node.training.self_check import unless_refused
+from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.behind import Behind, Present
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.disclosure import sendable
-from ledgerfed.risk.rare_cases import without_rare
-from ledgerfed.risk.refit import first_refit, last_with
-from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
 from ledgerfed.tasks.risk.due import FitStatus, fit_status
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
+from ledgerfed.tasks.risk.model.behind import Behind, Present
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.disclosure import sendable
+from ledgerfed.tasks.risk.model.rare_cases import without_rare
+from ledgerfed.tasks.risk.model.refit import first_refit, last_with
+from ledgerfed.tasks.risk.model.task import MOST_ROUNDS, RiskTask
 from ledgerfed.tasks.risk.refit_calls import RefitCalls
-from ledgerfed.training.self_check import unless_refused
-from ledgerfed.training.task import RoundStart
 
 CASES: Final = "cases"
 """The journal's step for the cases behind an update."""
@@ -288,7 +288,7 @@ class NodeRisk(NodeTask):
         return last is None or offer.retracts(last) or not offer.drops(last)
 
     def _tell_waiting(self) -> None:
-        """Say that one member's new outcomes start no round by themselves (`node.round_trigger`)."""
+        """Say that one member's new outcomes start no round by themselves (`node.rounds.round_trigger`)."""
         status = self._fit_status()
         needed = self._chain.config.faults + 1
         if status is not None and self._chain.index in status.present and needed > 1:

@@ -9,10 +9,13 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.audit.results.descent_progress import FitProgress
 from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.errors import LedgerFedError, NotFoundError
-from ledgerfed.measures.descent_progress import FitProgress
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.member_record import FILE, MemberData, refusals, remembered
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -22,21 +25,18 @@ from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import RISK
-from ledgerfed.risk.own_weight import own_weight
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.storage.member_record import FILE, MemberData, refusals, remembered
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.products import is_risk, require_own_data
+from ledgerfed.tasks.risk.model.own_weight import own_weight
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.measures.defences import Defences
-    from ledgerfed.modalities.source import Data
-    from ledgerfed.risk.cohort import Cohort
-    from ledgerfed.risk.predict import Predictions
+    from ledgerfed.audit.results.defences import Defences
+    from ledgerfed.data.modalities.source import Data
+    from ledgerfed.tasks.risk.model.cohort import Cohort
+    from ledgerfed.tasks.risk.model.predict import Predictions
 
 NO_OWN_CASES: Final = "the odds ratios have no intervals without the member's own cases"
 _OF_UPDATES: Final = ("round", "model", "admitted", "refused", "cases", "events", "step", "converged")
@@ -116,9 +116,9 @@ class RiskMember(Withdrawing):
 
     def model_notes(self, cohort: Cohort | None = None) -> tuple[str, ...]:
         """Return what weights, masks, limits and the ridge did to the model, and to the member's `cohort`."""
-        from ledgerfed.measures.defence_notes import notes_on
-        from ledgerfed.risk.own_defences import notes_on_own
-        from ledgerfed.risk.own_information import FEWEST_CASES
+        from ledgerfed.audit.results.defence_notes import notes_on
+        from ledgerfed.tasks.risk.model.own_defences import notes_on_own
+        from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES
 
         defences = self._defences(cohort)
         name = self._names()
@@ -133,14 +133,14 @@ class RiskMember(Withdrawing):
 
         They are what the members declare; of secure sums in one pass or with noise, the ledger has none.
         """
-        from ledgerfed.risk.case_table import member_table
+        from ledgerfed.tasks.risk.model.case_table import member_table
 
         return member_table(self._defences(), self._names())
 
     def cohort(self) -> Cohort:
         """Read the member's cases with their outcomes."""
-        from ledgerfed.risk.totals import in_units
         from ledgerfed.tasks.risk.cohort_files import own_cohort
+        from ledgerfed.tasks.risk.model.totals import in_units
 
         data = self.data
         work = work_in(self.directory, self.tell)
@@ -185,9 +185,9 @@ class RiskMember(Withdrawing):
         last: Certified | None = None,
     ) -> Predictions:
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
-        from ledgerfed.risk.predict import Predictions, Predictor, traced
-        from ledgerfed.risk.since_entry import OwnLog
         from ledgerfed.tasks.risk.cohort_files import own_settings, own_tables
+        from ledgerfed.tasks.risk.model.predict import Predictions, Predictor, traced
+        from ledgerfed.tasks.risk.model.since_entry import OwnLog
 
         last = last or self.certified()
         data = self.data
@@ -252,7 +252,7 @@ class RiskMember(Withdrawing):
 
     def compare(self) -> pd.DataFrame:
         """Return the member's local model against the federated one, on its own held-out units."""
-        from ledgerfed.risk.personal import own_comparison
+        from ledgerfed.tasks.risk.model.personal import own_comparison
 
         last = self.certified()
         return own_comparison(self.cohort(), self.basis, last.model, last.weight, last.fit)
@@ -288,8 +288,8 @@ class RiskMember(Withdrawing):
         return basis_in_force(self._config, None)
 
     def _defences(self, cohort: Cohort | None = None) -> Defences:
-        from ledgerfed.measures.defences import Defences
-        from ledgerfed.risk.own_information import own_covariance
+        from ledgerfed.audit.results.defences import Defences
+        from ledgerfed.tasks.risk.model.own_information import own_covariance
 
         last = self.certified()
         blobs = BlobStore(self.directory / "blobs")
@@ -302,7 +302,7 @@ class RiskMember(Withdrawing):
         return lambda node: names[node] if node < len(names) else f"member {node}"
 
     def _of_round(self, number: int) -> Certified:
-        from ledgerfed.risk.predict import require_round
+        from ledgerfed.tasks.risk.model.predict import require_round
 
         fitted = {one.round: (one, one.fit) for one in self.manifests() if one.fit is not None}
         require_round(number, fitted)

@@ -8,15 +8,15 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import Summands, TaskMaker
+from ledgerfed.node.runtime.node_setup import member_data
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.member_record import continued
+from ledgerfed.node.runtime.storage.withdrawal_record import read_record
+from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.runtime.node_setup import member_data
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.member_record import continued
-from ledgerfed.runtime.storage.withdrawal_record import read_record
-from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.risk.cohort_files import told_files
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.learner import NodeRisk
@@ -36,14 +36,14 @@ def learner(site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
 
 def summands(site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
     """Read the member's files, and return what makes its part in each secure sum from them."""
-    from ledgerfed.risk.descent_task import DescentSums
-    from ledgerfed.risk.sum_choice import sums_of, units_of
     from ledgerfed.tasks.risk.fit_calls import FitCalls
     from ledgerfed.tasks.risk.fits import NodeFits
+    from ledgerfed.tasks.risk.model.descent_task import DescentSums
+    from ledgerfed.tasks.risk.model.sum_choice import sums_of, units_of
 
     files = told_files(site.home, site.source, site.modalities, _basis_of(config), site.tell, hidden=True)
     if config.privacy is not None and config.privacy.noise is not None:
-        from ledgerfed.risk.noise import require_guarantee
+        from ledgerfed.tasks.risk.model.noise import require_guarantee
 
         require_guarantee(config.privacy.noise)
 

@@ -6,16 +6,16 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from ledgerfed.audit.results.descent_progress import FitProgress
 from ledgerfed.consensus.newton.totals import is_totals
-from ledgerfed.measures.descent_progress import FitProgress
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-from ledgerfed.node import NodeAgent, Progress
+from ledgerfed.node.rounds import NodeAgent, Progress
+from ledgerfed.node.runtime.progress import round_in_words
+from ledgerfed.node.runtime.storage.member_record import MemberData
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.score import ONE
-from ledgerfed.runtime.progress import round_in_words
-from ledgerfed.runtime.storage.member_record import MemberData
 
 
 @dataclass(eq=False)

@@ -1,7 +1,7 @@
 """A member's call for a round in which its removed or corrected cases leave the model.
 
-New outcomes start a round only if more than f members have some (`node.round_trigger`). A withdrawal cannot
-wait for that. Rules:
+New outcomes start a round only if more than f members have some (`node.rounds.round_trigger`). A withdrawal
+cannot wait for that. Rules:
 - a call names the open round by its transcript, and says nothing else;
 - a node follows the calls of each member in at most MOST_ROUNDS rounds a day, which is one longest fit. So a
   hostile member costs the others a bounded amount of gas;
@@ -15,10 +15,10 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Final
 
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.messages import REFIT
-from ledgerfed.node.reporting import EVER
-from ledgerfed.risk.task import MOST_ROUNDS
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.messages import REFIT
+from ledgerfed.node.rounds.reporting import EVER
+from ledgerfed.tasks.risk.model.task import MOST_ROUNDS
 
 DAY: Final = 86_400.0
 

@@ -6,13 +6,13 @@ import warnings
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.audit.results.odds_ratios import OddsRatio
+from ledgerfed.audit.results.value import Results, Table
 from ledgerfed.audit.scheme_results import odds_ratio_table
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.measures.odds_ratios import OddsRatio
-from ledgerfed.measures.results import Results, Table
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.risk.measuring import CENSORED, WEIGHTED
 from ledgerfed.tasks.risk.member import NO_OWN_CASES, RiskMember
+from ledgerfed.tasks.risk.model.measuring import CENSORED, WEIGHTED
 
 if TYPE_CHECKING:
     import pandas as pd

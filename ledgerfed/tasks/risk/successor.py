@@ -6,16 +6,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from ledgerfed.data.modalities.source import plain
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.modality_tables import ModalitySettings, settings_of, spelled
-from ledgerfed.modalities.source import plain
+from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
-from ledgerfed.risk.one_table import ATTRIBUTES, own_encoding
-from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
+from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 

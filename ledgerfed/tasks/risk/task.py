@@ -8,26 +8,26 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.measures.results import Results
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import Summands, TaskMaker
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
+from ledgerfed.node.runtime.task import Recorder, Seat, Task
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.risk_basis import read_risk_basis
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.directory import founded
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.storage.member_record import FILE as MEMBER_FILE
-from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tasks.risk import data_use, init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps

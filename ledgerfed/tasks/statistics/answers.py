@@ -13,6 +13,7 @@ import numpy as np
 
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.newton import HELD_AT
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import (
     BINOMIAL,
@@ -24,7 +25,6 @@ from ledgerfed.protocol.analysis_plan import (
     Regression,
 )
 from ledgerfed.protocol.totals import Ask, Progress
-from ledgerfed.series.arrays import Floats
 from ledgerfed.tasks.statistics import likelihoods
 from ledgerfed.tasks.statistics.counts import Sums, cell_sizes, event_windows, life_table, table_one
 from ledgerfed.tasks.statistics.design import Design, design_of, model_of

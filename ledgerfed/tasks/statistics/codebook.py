@@ -26,12 +26,12 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.data.tables.keys import distinct
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.labels import label
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, HISTOGRAM_BINS, MAX_LEVELS, MILLION, POISSON
-from ledgerfed.series.arrays import Floats
-from ledgerfed.tables.answers import answers_of
-from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.formula import CATEGORY, parse
 from ledgerfed.tasks.statistics.variables import items_of, millionths
 

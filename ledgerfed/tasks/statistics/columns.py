@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Final, NoReturn
 
 import numpy as np
 
+from ledgerfed.data.modalities.cells import MARKS, NO_LEVEL, Cells, read_cells
+from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
+from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.data.tables.missing_codes import CODES, codes_among, is_code
+from ledgerfed.data.tables.numbers import MISSING, is_number
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.cells import MARKS, NO_LEVEL, Cells, read_cells
-from ledgerfed.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.protocol.analysis_plan import MILLION, Variable
-from ledgerfed.series.arrays import Booleans, Floats
-from ledgerfed.tables.missing_codes import CODES, codes_among, is_code
-from ledgerfed.tables.numbers import MISSING, is_number
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, no_and_yes, number_of
 from ledgerfed.tasks.statistics.variables import written_range
 

@@ -15,8 +15,8 @@ from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.statistics.cells import windows
 from ledgerfed.consensus.totals.statistics.curves import FATES
+from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, MILLION, AnalysisPlan, Curves, Describe, Variable
-from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.tasks.statistics.rows import Rows, numbers_of
 
 Sums = list[Sequence[float]]

@@ -13,9 +13,9 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, POISSON, Describe, Term
-from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, parse
 from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
 from ledgerfed.tasks.statistics.levels import no_and_yes

@@ -7,17 +7,17 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
+from ledgerfed.data.tables.read import read_table
+from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.table import Kind
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import read_toml
 from ledgerfed.membership.secure_settings import promises
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.node.runtime.summing import SummingTask
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
-from ledgerfed.runtime.summing import SummingTask
-from ledgerfed.tables.read import read_table
-from ledgerfed.tables.source import Source
-from ledgerfed.tables.table import Kind
 from ledgerfed.tasks.statistics.own_rows import require_only_table
 from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
 from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words

@@ -16,8 +16,8 @@ from math import isnan, nan
 
 import numpy as np
 
-from ledgerfed.modalities.labels import label
-from ledgerfed.tables.answers import answers_of
+from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.tables.answers import answers_of
 
 
 def level_of(text: str, levels: Sequence[str], number: float = nan, answer: float = nan) -> int | None:

@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.series.arrays import Floats
+from ledgerfed.data.series.arrays import Floats
 
 _EXPONENTS: Final = 300.0
 """Weights whose logarithms differ by at most this are added at one scale."""

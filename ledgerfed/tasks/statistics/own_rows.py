@@ -14,18 +14,18 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
+from ledgerfed.node.runtime.storage.withdrawal_record import LOCK, read_record
+from ledgerfed.node.runtime.summing import SummingTask
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.document import field_names
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.directory import own_signer, require_founded
-from ledgerfed.runtime.storage.withdrawal_record import LOCK, read_record
-from ledgerfed.runtime.summing import SummingTask
 from ledgerfed.store.lock import locked
 from ledgerfed.store.study_folders import consortium_home
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.statistics.own_levels import single_level_notes
 from ledgerfed.tasks.statistics.plan_file import require_known
 from ledgerfed.tasks.statistics.rows import Rows

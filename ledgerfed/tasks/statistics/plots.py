@@ -12,12 +12,12 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
+from ledgerfed.audit.results.study import Shown
+from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_text import basis_of, by_group, count_text, grid_of, marking_of
 from ledgerfed.display.fonts import fonts_for
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import without_middle
-from ledgerfed.measures.study import Shown
-from ledgerfed.measures.study_fits import RATIOS
-from ledgerfed.measures.study_text import basis_of, by_group, count_text, grid_of, marking_of
 from ledgerfed.protocol.analysis_plan import INTERCEPT, Curves, Regression
 
 _LONGEST, _LONGEST_TITLE = 42, 90

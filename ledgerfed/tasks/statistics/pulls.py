@@ -9,9 +9,9 @@ from pathlib import Path
 
 import numpy as np
 
-from ledgerfed.measures.study import Shown
-from ledgerfed.measures.study_fits import large_pulls
-from ledgerfed.runtime.storage.directory import own_signer, require_founded
+from ledgerfed.audit.results.study import Shown
+from ledgerfed.audit.results.study_fits import large_pulls
+from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.tasks.statistics.rows import Rows

@@ -13,16 +13,16 @@ from typing import IO, TYPE_CHECKING, Any, Final, Self
 import numpy as np
 import pandas as pd
 
+from ledgerfed.audit.results.study import Shown
+from ledgerfed.audit.results.study_csv import csv_of
+from ledgerfed.audit.results.study_curves import LogRank
+from ledgerfed.audit.results.study_release import released
+from ledgerfed.audit.results.study_tables import table_of
+from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
-from ledgerfed.measures.results import RUNNING
-from ledgerfed.measures.study import Shown
-from ledgerfed.measures.study_csv import csv_of
-from ledgerfed.measures.study_curves import LogRank
-from ledgerfed.measures.study_release import released
-from ledgerfed.measures.study_tables import table_of
+from ledgerfed.node.simulation.verdicts import round_table, verdict_table
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.simulation.verdicts import round_table, verdict_table
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure

@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ledgerfed.data.modalities.labels import counted, listed
+from ledgerfed.data.modalities.other_names import similar_name
+from ledgerfed.data.modalities.source import find_name
+from ledgerfed.data.modalities.withdrawn import Withdrawn
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
-from ledgerfed.modalities.labels import counted, listed
-from ledgerfed.modalities.other_names import similar_name
-from ledgerfed.modalities.source import find_name
-from ledgerfed.modalities.withdrawn import Withdrawn
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Variable
-from ledgerfed.series.arrays import Floats
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
 from ledgerfed.tasks.statistics.formula import parse
 from ledgerfed.tasks.statistics.levels import number_of

@@ -8,9 +8,16 @@ from decimal import Decimal
 from typing import Any, ClassVar, Final, Self
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.measures.study_words import release_in_words
 from ledgerfed.membership.sum_plan import SumSettings
-from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Variable, read_plan
+from ledgerfed.protocol.analysis_plan import (
+    Analysis,
+    AnalysisPlan,
+    Curves,
+    Describe,
+    Variable,
+    read_plan,
+    release_in_words,
+)
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES_8

@@ -12,19 +12,19 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.data.modalities.column_settings import ColumnSettings, column_settings, with_settings
+from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.modalities.patient_list import id_column
+from ledgerfed.data.modalities.patient_table import ID_HEADINGS
+from ledgerfed.data.modalities.same_ids import plain
+from ledgerfed.data.modalities.source import find_name, open_source, source_of
+from ledgerfed.data.modalities.withdrawn import short_hash
+from ledgerfed.data.tables.read import read_table, settings_beside
+from ledgerfed.data.tables.source import Source
+from ledgerfed.data.tables.table import Kind, Table
+from ledgerfed.data.tables.totals import TOTAL
 from ledgerfed.files import read_toml
-from ledgerfed.modalities.column_settings import ColumnSettings, column_settings, with_settings
-from ledgerfed.modalities.labels import label
-from ledgerfed.modalities.patient_list import id_column
-from ledgerfed.modalities.patient_table import ID_HEADINGS
-from ledgerfed.modalities.same_ids import plain
-from ledgerfed.modalities.source import find_name, open_source, source_of
-from ledgerfed.modalities.withdrawn import short_hash
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.tables.read import read_table, settings_beside
-from ledgerfed.tables.source import Source
-from ledgerfed.tables.table import Kind, Table
-from ledgerfed.tables.totals import TOTAL
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
 
 _SECTION: Final = "statistics"

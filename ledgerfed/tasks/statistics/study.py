@@ -19,10 +19,21 @@ from typing import Any, Final, cast
 import narwhals as nw
 import numpy as np
 
+from ledgerfed.audit.results.study import shown_tables, with_neighbours
+from ledgerfed.data.series.arrays import Integers
+from ledgerfed.data.tables.frame_columns import opened, require_columns
+from ledgerfed.data.tables.keys import distinct
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.measures.study import shown_tables, with_neighbours
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.membership.sum_plan import sum_configuration
+from ledgerfed.node.runtime.summing import usual_size
+from ledgerfed.node.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.node.simulation.notes import warn
+from ledgerfed.node.simulation.progress import progress_bar
+from ledgerfed.node.simulation.record import PlayedRounds
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.simulation.workspace import require_empty, workspace_of
+from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.options import simulates
 from ledgerfed.protocol.analysis_plan import GAUSSIAN, ROUND_TO, AnalysisPlan
 from ledgerfed.protocol.hashing import keccak
@@ -30,16 +41,6 @@ from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, Stake
-from ledgerfed.runtime.summing import usual_size
-from ledgerfed.series.arrays import Integers
-from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
-from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.record import PlayedRounds
-from ledgerfed.simulation.sum_run import SumRun
-from ledgerfed.simulation.workspace import require_empty, workspace_of
-from ledgerfed.tables.frame_columns import opened, require_columns
-from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
 from ledgerfed.tasks.statistics.options import GROUPS
@@ -57,7 +58,6 @@ from ledgerfed.tasks.statistics.results import (
 )
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
-from ledgerfed.training.answers import AnsweringTask
 
 OPEN: Final = "open"
 _NAMED: Final = 12

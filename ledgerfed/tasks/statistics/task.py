@@ -9,9 +9,9 @@ from itertools import compress
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
+from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.measures.results import Results
-from ledgerfed.measures.study_tables import AnalysisTable, table_of
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import (
     Chosen,
@@ -23,16 +23,16 @@ from ledgerfed.membership.founder_file import (
 )
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site, founders_site
+from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.storage.withdrawal_record import read_record
+from ledgerfed.node.runtime.summing import SummingTask
+from ledgerfed.node.runtime.task import refuse_options
 from ledgerfed.protocol.analysis_plan import AnalysisPlan, read_plan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site, founders_site
-from ledgerfed.runtime.storage.directory import founded
-from ledgerfed.runtime.storage.withdrawal_record import read_record
-from ledgerfed.runtime.summing import SummingTask
-from ledgerfed.runtime.task import refuse_options
 from ledgerfed.tasks.statistics import init
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.data_use import data_use

@@ -18,8 +18,8 @@ from itertools import product
 from math import ceil, floor, prod
 from typing import Final
 
+from ledgerfed.data.modalities.labels import listed
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.labels import listed
 from ledgerfed.protocol.analysis_plan import INTERCEPT, LARGEST, MAX_TERMS, MILLION, Term
 from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, Interaction
 from ledgerfed.tasks.statistics.levels import level_of, meanings, number_of

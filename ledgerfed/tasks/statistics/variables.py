@@ -11,10 +11,10 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.labels import label, listed
+from ledgerfed.data.modalities.other_names import similar_name, toml_key
 from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.labels import label, listed
-from ledgerfed.modalities.other_names import similar_name, toml_key
 from ledgerfed.protocol.analysis_plan import LARGEST, MILLION, Variable
 from ledgerfed.tasks.statistics.levels import no_and_yes, number_of
 

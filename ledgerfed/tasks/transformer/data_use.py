@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ledgerfed.exchange import Basis
+from ledgerfed.data.regression import Basis
 from ledgerfed.membership.data_use import DataUse, Patients, Read
-from ledgerfed.neural.forecast_plan import read_plan
-from ledgerfed.neural.risk_inputs import RiskNetwork
+from ledgerfed.node.runtime.site import Site
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import RISK
-from ledgerfed.runtime.site import Site
 from ledgerfed.tasks.forecast import data_use as of_forecasts
 from ledgerfed.tasks.products import inputs_of
 from ledgerfed.tasks.risk import data_use as of_risks
+from ledgerfed.tasks.transformer.model.forecast_plan import read_plan
+from ledgerfed.tasks.transformer.model.risk_inputs import RiskNetwork
 
 
 def data_use(config: FederationConfig, of_network: DataUse) -> DataUse:

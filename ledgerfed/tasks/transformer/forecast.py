@@ -8,24 +8,24 @@ from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.forecasting.training.reading import read_rows
 from ledgerfed.membership.modality_tables import require_among
-from ledgerfed.neural.forecast_plan import plan_for, read_plan
-from ledgerfed.neural.forecast_windows import Windows, trainable
-from ledgerfed.neural.schedule import Schedule
+from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.model.training.reading import read_rows
 from ledgerfed.tasks.forecast.refresh import ForecastRecord
 from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.network.clients.schedule import Schedule
+from ledgerfed.tasks.transformer.model.forecast_plan import plan_for, read_plan
+from ledgerfed.tasks.transformer.model.forecast_windows import Windows, trainable
 
 if TYPE_CHECKING:
     from ledgerfed.membership.founder_file import Founder
-    from ledgerfed.neural.forecast_client import ForecastClient
-    from ledgerfed.node import Progress
-    from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.runtime.storage.member_record import MemberData
+    from ledgerfed.node.rounds import Progress
+    from ledgerfed.node.runtime.progress import Reporter
+    from ledgerfed.node.runtime.storage.member_record import MemberData
+    from ledgerfed.tasks.transformer.model.forecast_client import ForecastClient
 
 
 def describe(_home: Path, founder: Founder, _tell: Reporter) -> str:
@@ -81,7 +81,7 @@ def client(
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: an option is unknown or wrong.
     """
-    from ledgerfed.neural.forecast_client import ForecastClient, torch
+    from ledgerfed.tasks.transformer.model.forecast_client import ForecastClient, torch
 
     plan, schedule = read_plan(builtin), Schedule().chosen(options)
     torch.set_num_threads(1)  # its matrices are too small for more

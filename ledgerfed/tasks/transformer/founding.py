@@ -9,9 +9,9 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.node.runtime.proposal import Request
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import FORECAST, RISK
-from ledgerfed.runtime.proposal import Request
 from ledgerfed.tasks.forecast import lines as forecast_lines
 from ledgerfed.tasks.forecast.init import surveyed
 from ledgerfed.tasks.forecast.settings import Decisions

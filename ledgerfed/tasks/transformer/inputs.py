@@ -11,14 +11,14 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
+from ledgerfed.node.runtime.task import Recorder
 from ledgerfed.protocol.task import FORECAST, RISK
-from ledgerfed.runtime.task import Recorder
 
 if TYPE_CHECKING:
     from ledgerfed.membership.founder_file import Founder
-    from ledgerfed.node import Progress
-    from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.runtime.storage.member_record import MemberData
+    from ledgerfed.node.rounds import Progress
+    from ledgerfed.node.runtime.progress import Reporter
+    from ledgerfed.node.runtime.storage.member_record import MemberData
 
 _MODULES: Final = {
     FORECAST: "ledgerfed.tasks.transformer.forecast",

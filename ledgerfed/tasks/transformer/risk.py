@@ -8,23 +8,23 @@ from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.modality_tables import require_among
-from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, with_waveforms
-from ledgerfed.neural.risk_split import held_out, is_by_unit
+from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, risk_data, told_files
 from ledgerfed.tasks.risk.founding import proposed
 from ledgerfed.tasks.risk.record import RiskRecord
+from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
+from ledgerfed.tasks.transformer.model.risk_split import held_out, is_by_unit
 
 if TYPE_CHECKING:
     from ledgerfed.membership.founder_file import Founder
-    from ledgerfed.neural.risk_client import RiskClient
-    from ledgerfed.node import Progress
-    from ledgerfed.risk.cohort import Cohort
-    from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.runtime.storage.member_record import MemberData
+    from ledgerfed.node.rounds import Progress
+    from ledgerfed.node.runtime.progress import Reporter
+    from ledgerfed.node.runtime.storage.member_record import MemberData
+    from ledgerfed.tasks.risk.model.cohort import Cohort
+    from ledgerfed.tasks.transformer.model.risk_client import RiskClient
 
 
 def describe(home: Path, founder: Founder, tell: Reporter) -> str:
@@ -69,7 +69,7 @@ def client(
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: an option is unknown or wrong, or a file cannot be used.
     """
-    from ledgerfed.neural.risk_client import SCHEDULE, RiskClient, torch
+    from ledgerfed.tasks.transformer.model.risk_client import SCHEDULE, RiskClient, torch
 
     torch.set_num_threads(1)  # its matrices are too small for more
     network, schedule = RiskNetwork.from_text(builtin), SCHEDULE.chosen(options)

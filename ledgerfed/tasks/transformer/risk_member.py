@@ -12,27 +12,27 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ledgerfed.errors import LedgerFedError, NotFoundError
-from ledgerfed.neural.risk_ensemble import Ensemble, comparison
-from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, with_waveforms
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.encoding_work import work_in
+from ledgerfed.node.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.checks import without
-from ledgerfed.risk.data import encode_asked
-from ledgerfed.risk.doubtful_values import checked_values
-from ledgerfed.risk.predict import Predictions, asked_cases, doubts, require_round, traced
-from ledgerfed.risk.units import design_of
-from ledgerfed.risk.withdrawn_cases import for_prediction
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.tasks.network.member import NetworkMember, certified_in, open_network
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort, own_settings, risk_data
+from ledgerfed.tasks.risk.model.checks import without
+from ledgerfed.tasks.risk.model.data import encode_asked
+from ledgerfed.tasks.risk.model.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.predict import Predictions, asked_cases, doubts, require_round, traced
+from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
+from ledgerfed.tasks.transformer.model.risk_ensemble import Ensemble, comparison
+from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.modalities.source import Data
+    from ledgerfed.data.modalities.source import Data
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -11,37 +11,35 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.audit.results.value import Results
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.forecasting.named_fit import require_family
-from ledgerfed.forecasting.plugins import model_files
-from ledgerfed.measures.results import Results
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.task import of_another_task
-from ledgerfed.neural.forecast_model import ForecastTransformer
-from ledgerfed.neural.forecast_plan import ForecastPlan, read_plan
-from ledgerfed.neural.vectors import read_model
-from ledgerfed.neural.worker import WorkerClient
+from ledgerfed.node.runtime.node_setup import member_data
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.proposal import Proposal, Request
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.storage.member_record import MemberData, continued
+from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.totals import Stake
-from ledgerfed.runtime.node_setup import member_data
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Proposal, Request
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.directory import founded
-from ledgerfed.runtime.storage.member_record import MemberData, continued
-from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings
 from ledgerfed.tasks.forecast.member import open_node
+from ledgerfed.tasks.forecast.model.named_fit import require_family
+from ledgerfed.tasks.forecast.model.plugins import model_files
 from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.network.clients.vectors import read_model
+from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.founding import Genesis, client_genesis
 from ledgerfed.tasks.network.init import measured
 from ledgerfed.tasks.network.own_learners import Learners, client_learners, client_worker
@@ -57,6 +55,8 @@ from ledgerfed.tasks.transformer import data_use
 from ledgerfed.tasks.transformer.forecast_member import TransformerForecastMember
 from ledgerfed.tasks.transformer.founding import file_lines, read_file, transformer_founder, used_places
 from ledgerfed.tasks.transformer.inputs import inputs_for
+from ledgerfed.tasks.transformer.model.forecast_model import ForecastTransformer
+from ledgerfed.tasks.transformer.model.forecast_plan import ForecastPlan, read_plan
 from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
 
 NEEDS_TORCH: Final = "the built-in Transformer needs PyTorch; install ledgerfed with the extra `torch`"

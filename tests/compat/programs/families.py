@@ -1,9 +1,8 @@
 """Fits built-in families, reads their parameters, and predicts several steps ahead."""
 
-from ledgerfed.node.walk import prepare
-
 from ledgerfed import load_family, split
 from ledgerfed.models import Iterated, family_names
+from ledgerfed.node.walk import prepare
 
 from .common import BASIS, refusal, shop
 

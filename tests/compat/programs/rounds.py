@@ -4,7 +4,6 @@ from contextlib import ExitStack
 from dataclasses import dataclass, replace
 
 import numpy as np
-from ledgerfed.node.walk import Workbench, forecast, prepare
 
 from chain_devnet import DevnetServer
 from ledgerfed import (
@@ -21,6 +20,7 @@ from ledgerfed import (
 )
 from ledgerfed.network import InProcessTransport
 from ledgerfed.node import honest_update
+from ledgerfed.node.walk import Workbench, forecast, prepare
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.series import TARGET
 

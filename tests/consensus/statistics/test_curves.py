@@ -8,10 +8,10 @@ from random import Random
 import numpy as np
 import pandas as pd
 import pytest
-from statistics_runs import run_plan
 from statsmodels.duration.survfunc import SurvfuncRight, survdiff
-from support.study_replies import played
+from support.federations.study_replies import played
 
+from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.consensus.totals.statistics.cells import common_cuts, own_cuts, windows
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan

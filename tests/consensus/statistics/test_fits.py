@@ -7,8 +7,9 @@ from dataclasses import replace
 import numpy as np
 import pandas as pd
 import pytest
-from statistics_convergence import Case, hard_case, outcomes
-from statistics_runs import run_plan
+
+from benchmarks.statistics.statistics_convergence import Case, hard_case, outcomes
+from benchmarks.statistics.statistics_runs import run_plan
 
 
 def covariates(n=800):

@@ -10,10 +10,10 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from statistics_runs import configuration_of
-from support.second_verifier import second_verifier
-from support.study_replies import UNIT, arbitrary, played
+from support.federations.study_replies import UNIT, arbitrary, played
+from support.histories.second_verifier import second_verifier
 
+from benchmarks.statistics.statistics_runs import configuration_of
 from ledgerfed.consensus.totals.plan import replay
 from ledgerfed.consensus.totals.statistics.analyses import most_numbers, require_within_limits
 from ledgerfed.errors import InvalidValueError

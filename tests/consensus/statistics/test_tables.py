@@ -5,9 +5,9 @@ from __future__ import annotations
 import numpy as np
 import pandas as pd
 import pytest
-from statistics_runs import run_plan
 from statsmodels.duration.survfunc import SurvfuncRight, survdiff
 
+from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.tasks.statistics.planning import make_plan
 
 CODEBOOK = {

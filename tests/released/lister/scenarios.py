@@ -22,7 +22,7 @@ from eth_utils import keccak
 from released.lister import study_scenarios, task_scenarios
 from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
-from support.ports import reserved_port
+from support.harness.ports import reserved_port
 
 import ledgerfed
 
@@ -173,7 +173,7 @@ def studies(session: Session) -> None:
 
 def attacks(session: Session) -> None:
     """`evaluate` with hostile nodes, cut down to one attack and the run without any: all take minutes."""
-    from ledgerfed.evaluation import pieces
+    from ledgerfed.cli.evaluation import pieces
 
     compute = pieces.compute
     with patch.object(pieces, "compute", lambda wanted, *more: compute((wanted[0], wanted[-1]), *more)):

@@ -20,7 +20,7 @@ from unittest.mock import patch
 
 import httpx
 from released.lister.facts import Facts, add
-from support.preloaded import PROGRAM, popen
+from support.harness.preloaded import PROGRAM, popen
 
 from ledgerfed.cli.app import run
 

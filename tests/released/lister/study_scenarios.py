@@ -14,7 +14,7 @@ from released.lister.task_scenarios import NORTH, SOUTH, asked, unpacked
 from released.plans import NAMES
 from released.stored_clinics import CONSORTIUM, unpack
 from released.stored_consortium import FINISHED, RUNNING, WAITING
-from support.waiting import until
+from support.harness.waiting import until
 
 import ledgerfed
 

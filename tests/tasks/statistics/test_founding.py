@@ -11,27 +11,27 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.keyed_endpoint import answering
-from support.node_processes import called
+from support.chain.keyed_endpoint import answering
+from support.harness.node_processes import called
 
 import ledgerfed as lf
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.membership.declared_sizes import founding_roster
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import read_founder
-from ledgerfed.membership.stakes import founding_roster
-from ledgerfed.network import Peer
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import own_signer
+from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.totals import Stake
-from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.site import Site
-from ledgerfed.runtime.storage.directory import own_signer
-from ledgerfed.runtime.task import task_named
-from ledgerfed.tables.source import Source
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
+from ledgerfed.transport import Peer
 
 TABLE = "age,arm,days,dead,ward\n" + "".join(
     f"{41.25 + n},{('control', 'treated')[n % 2]},{7 * n},{('yes', 'no')[n % 3 > 0]},Zinnia\n"

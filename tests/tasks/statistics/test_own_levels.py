@@ -1,8 +1,7 @@
 """A level that sets one member apart is named, since totals by it are that member's own."""
 
-from statistics_reference import generated
-
 import ledgerfed as lf
+from benchmarks.statistics.statistics_reference import generated
 from ledgerfed.tasks.statistics.own_levels import single_level_notes
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of

@@ -11,15 +11,15 @@ import statsmodels.formula.api as smf
 from ledgerfed.consensus.totals.statistics.cells import windows
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import sum_configuration
+from ledgerfed.node.simulation.loop import Until, play_task
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import Ask, Quantity, Stake, progress_of
-from ledgerfed.simulation.loop import Until, play_task
-from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.statistics import likelihoods
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
-from ledgerfed.training.answers import AnsweringTask
 
 COLUMNS = {
     "age": {"range": [18, 114]},

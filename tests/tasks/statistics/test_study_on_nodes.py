@@ -11,10 +11,10 @@ import numpy as np
 import pandas as pd
 import pytest
 import statsmodels.formula.api as smf
-from support.command_line import PROGRAM
-from support.node_processes import Running, called
-from support.typed_federation import three_ports
-from support.waiting import until
+from support.federations.typed_federation import three_ports
+from support.harness.command_line import PROGRAM
+from support.harness.node_processes import Running, called
+from support.harness.waiting import until
 
 import ledgerfed as lf
 

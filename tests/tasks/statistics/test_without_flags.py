@@ -4,20 +4,20 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from statistics_runs import configuration_of
-from support.shown_studies import ANALYSES, COLUMNS, trial
+from support.statistics.shown_studies import ANALYSES, COLUMNS, trial
 
+from benchmarks.statistics.statistics_runs import configuration_of
 from ledgerfed.errors import InvalidValueError, NewerVersionError
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.protocol.versions import RULES
-from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
-from ledgerfed.training.answers import AnsweringTask
 
 PLAN = make_plan(ANALYSES, COLUMNS)
 CONFIG = configuration_of(PLAN, [256] * 5)

@@ -15,7 +15,7 @@ from collections.abc import Generator
 from dataclasses import replace
 from math import isqrt
 
-from ledgerfed.aggregation.logarithm import LOG_PLACES, natural_log
+from ledgerfed.consensus.aggregation.logarithm import LOG_PLACES, natural_log
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.figures import (
     COLLINEAR,

@@ -10,10 +10,10 @@ from math import isqrt
 
 import numpy as np
 
-from ledgerfed.exchange import Information, dequantise, model_to_theta, quantise
-from ledgerfed.forecasting.training.update import TrainingContext, honest_update
+from ledgerfed.data.regression import Information, dequantise, model_to_theta, quantise
+from ledgerfed.node.training.sum_task import SumStart
 from ledgerfed.protocol.payload import Update
-from ledgerfed.training.sum_task import SumStart
+from ledgerfed.tasks.forecast.model.training.update import TrainingContext, honest_update
 
 
 @dataclass(frozen=True, slots=True)

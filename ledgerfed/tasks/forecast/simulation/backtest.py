@@ -17,23 +17,23 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.data.gain import Losses
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.design import back
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import Floats, Integers, Times
+from ledgerfed.data.tables.dataframe import Columns
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.exchange.design import back
-from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
-from ledgerfed.forecasting.forecaster import Forecaster, trained
-from ledgerfed.forecasting.frame import forecast_columns
-from ledgerfed.forecasting.network import Shared
-from ledgerfed.forecasting.parallel import each
-from ledgerfed.forecasting.plugins import NONE, AddedModels, added_models
-from ledgerfed.forecasting.predict import affordable, failure, forecast_all, newest
-from ledgerfed.forecasting.result import Forecast, Forecasts
-from ledgerfed.forecasting.selection import AUTO
-from ledgerfed.measures.gain import Losses
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
-from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Floats, Integers, Times
-from ledgerfed.tables.dataframe import Columns
+from ledgerfed.tasks.forecast.model.cold_start import FEWEST_VALUES, fewest_values
+from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
+from ledgerfed.tasks.forecast.model.frame import forecast_columns
+from ledgerfed.tasks.forecast.model.network import Shared
+from ledgerfed.tasks.forecast.model.parallel import each
+from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels, added_models
+from ledgerfed.tasks.forecast.model.predict import affordable, failure, forecast_all, newest
+from ledgerfed.tasks.forecast.model.result import Forecast, Forecasts
+from ledgerfed.tasks.forecast.model.selection import AUTO
 from ledgerfed.tasks.forecast.simulation.rounds import Played
 
 LEAST_TESTED: Final = 60

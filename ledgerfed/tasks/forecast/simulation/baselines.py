@@ -17,13 +17,13 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.data.series import Panel, align
+from ledgerfed.data.series.arrays import Floats, Times
+from ledgerfed.data.series.closed_days import weekdays
+from ledgerfed.data.series.frequency import DAY, Frequency, Rule
+from ledgerfed.data.tables.dataframe import KNOWN
+from ledgerfed.data.tables.public_holidays import CALENDAR
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Floats, Times
-from ledgerfed.series.closed_days import weekdays
-from ledgerfed.series.frequency import DAY, Frequency, Rule
-from ledgerfed.tables.dataframe import KNOWN
-from ledgerfed.tables.public_holidays import CALENDAR
 
 LIGHTGBM: Final = "LightGBM"
 AGAIN: Final = "the last season again"

@@ -14,10 +14,10 @@ import narwhals as nw
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.forecasting.named_fit import require_family
-from ledgerfed.forecasting.selection import AUTO
-from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.limits import some_of
+from ledgerfed.tasks.forecast.model.named_fit import require_family
+from ledgerfed.tasks.forecast.model.selection import AUTO
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.frames import Frames
 

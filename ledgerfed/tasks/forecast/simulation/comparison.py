@@ -2,7 +2,7 @@
 
 At several cutoffs in the newest rows, all models forecast from what was known then: members fit theirs again,
 and the shared model was trained without any of these rows. A sentence names a gain or a loss only where its
-confidence interval excludes zero (`measures.gain`).
+confidence interval excludes zero (`data.gain`).
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.network import Shared
-from ledgerfed.forecasting.parallel import each
-from ledgerfed.forecasting.plugins import added_models
-from ledgerfed.forecasting.result import Forecast
-from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.data.gain import Gain, Losses, gain_over_time
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import Floats, Integers, Times
 from ledgerfed.limits import some_of
-from ledgerfed.measures.gain import Gain, Losses, gain_over_time
-from ledgerfed.models.chronos import MEDIAN
-from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Floats, Integers, Times
+from ledgerfed.tasks.forecast.families.chronos import MEDIAN
+from ledgerfed.tasks.forecast.model.network import Shared
+from ledgerfed.tasks.forecast.model.parallel import each
+from ledgerfed.tasks.forecast.model.plugins import added_models
+from ledgerfed.tasks.forecast.model.result import Forecast
+from ledgerfed.tasks.forecast.model.selection import AUTO
 from ledgerfed.tasks.forecast.simulation.backtest import MOST_WINDOWS as MOST_WINDOWS
 from ledgerfed.tasks.forecast.simulation.backtest import forecasts_at, truth
 from ledgerfed.tasks.forecast.simulation.backtest import places as places

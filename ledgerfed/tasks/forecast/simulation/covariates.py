@@ -10,18 +10,18 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import ANY, HELD, PAST, ChannelTerm
-from ledgerfed.exchange.features import shared_columns
-from ledgerfed.exchange.observed import observed_in
-from ledgerfed.exchange.screening import screen, varying
-from ledgerfed.forecasting.training.modalities import continued, unhelpful, with_modalities
-from ledgerfed.modalities.encoder import ModalityTable, Work
+from ledgerfed.data.modalities.encoder import ModalityTable, Work
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.basis import ANY, HELD, PAST, ChannelTerm
+from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.regression.observed import observed_in
+from ledgerfed.data.regression.screening import screen, varying
+from ledgerfed.data.tables.dataframe import SeriesTable
+from ledgerfed.data.tables.panels import KNOWN
+from ledgerfed.data.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
+from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.tables.dataframe import SeriesTable
-from ledgerfed.tables.panels import KNOWN
-from ledgerfed.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
+from ledgerfed.tasks.forecast.model.training.modalities import continued, unhelpful, with_modalities
 
 _SHOWN: Final = 8
 

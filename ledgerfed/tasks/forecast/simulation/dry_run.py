@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from ledgerfed.consensus import PastUpdate
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries
-from ledgerfed.forecasting.training.task import ForecastTask
-from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
+from ledgerfed.node.simulation.dry_run import TaskRun
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
-from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.tasks.forecast.model.training.local import LocalModel, PreparedSeries
+from ledgerfed.tasks.forecast.model.training.task import ForecastTask
+from ledgerfed.tasks.forecast.model.training.update import TrainingContext, UpdateMaker, honest_update
 
 
 class DryRun(TaskRun):

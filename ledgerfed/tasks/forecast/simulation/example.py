@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pandas as pd
 
-from ledgerfed.datasets.transit import load_transit
-from ledgerfed.tables.dataframe import Columns
-from ledgerfed.tables.simulation_files import Found
+from ledgerfed.data.datasets.transit import load_transit
+from ledgerfed.data.tables.dataframe import Columns
+from ledgerfed.data.tables.simulation_files import Found
 
 
 def example(stations: int = 8, days: int = 90) -> Found:

@@ -18,13 +18,13 @@ from typing import TYPE_CHECKING, Any, Final
 import narwhals as nw
 import numpy as np
 
+from ledgerfed.data.tables.dataframe import require_size
+from ledgerfed.data.tables.frame_columns import Columns, holds_numbers, names_in, opened, require_columns
+from ledgerfed.data.tables.joining import joined
+from ledgerfed.data.tables.keys import distinct, key_parts, named_like
+from ledgerfed.data.tables.table import JOIN
+from ledgerfed.data.tables.timing import Timing
 from ledgerfed.limits import MOST_ROWS, require_at_most
-from ledgerfed.tables.dataframe import require_size
-from ledgerfed.tables.frame_columns import Columns, holds_numbers, names_in, opened, require_columns
-from ledgerfed.tables.joining import joined
-from ledgerfed.tables.keys import distinct, key_parts, named_like
-from ledgerfed.tables.table import JOIN
-from ledgerfed.tables.timing import Timing
 from ledgerfed.tasks.forecast.simulation.time_style import TimeStyle
 
 if TYPE_CHECKING:

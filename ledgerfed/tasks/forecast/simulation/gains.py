@@ -1,6 +1,6 @@
 """Says in a table and in sentences what members gain from joining, and who was rejected.
 
-A sentence names a gain or a loss only where its confidence interval excludes zero (`measures.gain`).
+A sentence names a gain or a loss only where its confidence interval excludes zero (`data.gain`).
 """
 
 from __future__ import annotations
@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from ledgerfed.forecasting.notes import condensed
+from ledgerfed.data.gain import Gain, Losses, gain_over_time, standing_out
+from ledgerfed.data.series.frequency import Frequency, Rule
+from ledgerfed.data.tables.frame_columns import Columns
 from ledgerfed.limits import MOST_NAMED, some_of
-from ledgerfed.measures.gain import Gain, Losses, gain_over_time, standing_out
-from ledgerfed.series.frequency import Frequency, Rule
-from ledgerfed.tables.frame_columns import Columns
+from ledgerfed.tasks.forecast.model.notes import condensed
 from ledgerfed.tasks.forecast.simulation.backtest import Backtest
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, NAIVE, NO_DIFFERENCE, TOGETHER
 from ledgerfed.tasks.forecast.simulation.rounds import Played

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import narwhals as nw
 
+from ledgerfed.data.tables.frame_columns import Columns, opened
+from ledgerfed.data.tables.table import JOIN
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import (
     MOST_SERIES,
@@ -24,11 +26,9 @@ from ledgerfed.limits import (
     require_few_members,
     some_of,
 )
-from ledgerfed.tables.frame_columns import Columns, opened
-from ledgerfed.tables.table import JOIN
 
 if TYPE_CHECKING:
-    from ledgerfed.tables.timing import Timing
+    from ledgerfed.data.tables.timing import Timing
     from ledgerfed.tasks.forecast.simulation.frames import Frames
 
 DEALT: Final = "member"

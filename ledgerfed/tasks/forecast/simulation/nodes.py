@@ -7,19 +7,19 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.selection import named_family
-from ledgerfed.forecasting.training.local import Reading, prepare
-from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series import Panel, Split
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.network import InProcessTransport
-from ledgerfed.node import Progress
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import NodeTask
+from ledgerfed.node.rounds import Progress
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import NodeTask
+from ledgerfed.node.simulation.federation import SimulatedFederation, simulated_tasks
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.series import Panel, Split
-from ledgerfed.simulation.federation import SimulatedFederation, simulated_tasks
 from ledgerfed.tasks.forecast.learner import forecast_task
+from ledgerfed.tasks.forecast.model.selection import named_family
+from ledgerfed.tasks.forecast.model.training.local import Reading, prepare
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker, honest_update
+from ledgerfed.transport import InProcessTransport
 
 
 @dataclass(frozen=True, slots=True, eq=False)

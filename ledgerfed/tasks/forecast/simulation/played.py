@@ -8,16 +8,16 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series import Panel
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.forecaster import Forecaster, trained
-from ledgerfed.forecasting.network import Shared
-from ledgerfed.forecasting.selection import AUTO
-from ledgerfed.forecasting.training.update import UpdateMaker
+from ledgerfed.node.training.task import SatOut
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.series import Panel
-from ledgerfed.training.task import SatOut
+from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
+from ledgerfed.tasks.forecast.model.network import Shared
+from ledgerfed.tasks.forecast.model.selection import AUTO
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -19,12 +19,12 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import MaxNLocator
 from numpy.typing import NDArray
 
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import Booleans, Floats, Times
+from ledgerfed.data.series.frequency import Rule
 from ledgerfed.display.fonts import Fonts, fonts_for
 from ledgerfed.display.text import without_middle
-from ledgerfed.forecasting.result import Forecast
-from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Booleans, Floats, Times
-from ledgerfed.series.frequency import Rule
+from ledgerfed.tasks.forecast.model.result import Forecast
 from ledgerfed.tasks.forecast.simulation.comparison import ALONE, MODEL_NAMES, OWN, POOLED, TOGETHER, Worth
 
 _LONGEST: Final = 54

@@ -20,30 +20,36 @@ from pathlib import Path
 
 import numpy as np
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series import Panel
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.cold_start import fewest_values
-from ledgerfed.forecasting.named_fit import fit_or_select, selected_for_update, unselected
-from ledgerfed.forecasting.parallel import each, one_thread
-from ledgerfed.forecasting.selection import AUTO, cause_of, named_family
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, own_family, prepare, windows
-from ledgerfed.forecasting.training.task import ForecastTask
-from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
+from ledgerfed.node.simulation.absences import absences
+from ledgerfed.node.simulation.dry_run import TaskRun
+from ledgerfed.node.simulation.loop import NAME, Until, announcing, play_task, seats_among
+from ledgerfed.node.simulation.record import PlayedRounds
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.simulation.workspace import require_empty
+from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import caveats
-from ledgerfed.series import Panel
-from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.simulation.loop import NAME, Until, announcing, play_task, seats_among
-from ledgerfed.simulation.record import PlayedRounds
-from ledgerfed.simulation.sum_run import SumRun
-from ledgerfed.simulation.workspace import require_empty
 from ledgerfed.tasks.forecast.defaults import configuration
+from ledgerfed.tasks.forecast.model.cold_start import fewest_values
+from ledgerfed.tasks.forecast.model.named_fit import fit_or_select, selected_for_update, unselected
+from ledgerfed.tasks.forecast.model.parallel import each, one_thread
+from ledgerfed.tasks.forecast.model.selection import AUTO, cause_of, named_family
+from ledgerfed.tasks.forecast.model.training.local import (
+    LocalModel,
+    PreparedSeries,
+    own_family,
+    prepare,
+    windows,
+)
+from ledgerfed.tasks.forecast.model.training.task import ForecastTask
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker, honest_update
 from ledgerfed.tasks.forecast.simulation.played import Played as Played
 from ledgerfed.tasks.forecast.simulation.secure_rounds import ALL_BATCHES, secure_configuration, sum_tasks
-from ledgerfed.training.task import RoundStart
 
 _Fit = tuple[PreparedSeries, LocalModel]
 

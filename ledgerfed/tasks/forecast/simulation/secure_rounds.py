@@ -15,19 +15,19 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series import Panel
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.training.sums import ForecastSums
-from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.node.simulation.loop import Until
+from ledgerfed.node.training.spent import Span
+from ledgerfed.node.training.sum_task import Summand, SumStart, SumTask
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.series import Panel
-from ledgerfed.simulation.loop import Until
 from ledgerfed.tasks.forecast.defaults import forecast_privacy
+from ledgerfed.tasks.forecast.model.training.sums import ForecastSums
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
-from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Summand, SumStart, SumTask
 
 ALL_BATCHES: Final = Until(spent=True, aborted=True)
 

@@ -19,11 +19,11 @@ import narwhals as nw
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.series.zones import Zone
-from ledgerfed.tables.frame_times import FrameTimes, period_frequency, read_frame_times
-from ledgerfed.tables.keys import distinct
-from ledgerfed.tables.numbers import cells_of
-from ledgerfed.tables.time_formats import formatted, is_day
+from ledgerfed.data.series.zones import Zone
+from ledgerfed.data.tables.frame_times import FrameTimes, period_frequency, read_frame_times
+from ledgerfed.data.tables.keys import distinct
+from ledgerfed.data.tables.numbers import cells_of
+from ledgerfed.data.tables.time_formats import formatted, is_day
 
 if TYPE_CHECKING:
     import pandas as pd

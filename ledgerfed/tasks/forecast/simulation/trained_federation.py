@@ -12,34 +12,34 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from ledgerfed.audit.results.lighter_updates import lighter_updates
+from ledgerfed.data.gain import Gain
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.frequency import Frequency
+from ledgerfed.data.tables.dataframe import Columns, SeriesTable, read_series
+from ledgerfed.data.tables.timing import Timing
 from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared
-from ledgerfed.forecasting.frame import forecast_columns
-from ledgerfed.forecasting.notes import condensed
-from ledgerfed.forecasting.plugins import added_models, model_files
-from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
-from ledgerfed.forecasting.result import Forecasts
-from ledgerfed.forecasting.selection import AUTO
-from ledgerfed.forecasting.training.modalities import read_tables
-from ledgerfed.forecasting.training.update import UpdateMaker
-from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
-from ledgerfed.measures.gain import Gain
-from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.defaults import fewest_updates, updates_among
+from ledgerfed.node.simulation.notes import warn
+from ledgerfed.node.simulation.progress import progress_bar
+from ledgerfed.node.simulation.verdicts import round_table, verdict_table
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.released import keep_released
-from ledgerfed.series import Panel
-from ledgerfed.series.frequency import Frequency
-from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.verdicts import round_table, verdict_table
-from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
-from ledgerfed.tables.timing import Timing
 from ledgerfed.tasks.forecast.log_transform import in_logarithms, suits_logarithm
+from ledgerfed.tasks.forecast.model.frame import forecast_columns
+from ledgerfed.tasks.forecast.model.notes import condensed
+from ledgerfed.tasks.forecast.model.plugins import added_models, model_files
+from ledgerfed.tasks.forecast.model.predict import checked_levels, forecast_all, newest
+from ledgerfed.tasks.forecast.model.result import Forecasts
+from ledgerfed.tasks.forecast.model.selection import AUTO
+from ledgerfed.tasks.forecast.model.training.modalities import read_tables
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
+from ledgerfed.tasks.forecast.model.tried import tried_columns
 from ledgerfed.tasks.forecast.simulation.backtest import Backtest, backtested, most_tested, places, windows
 from ledgerfed.tasks.forecast.simulation.comparison import Worth, against_rivals, gain_of
 from ledgerfed.tasks.forecast.simulation.covariates import Modalities, chosen_basis, usage

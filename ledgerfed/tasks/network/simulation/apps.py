@@ -15,12 +15,12 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.neural.clients import check_pinned
-from ledgerfed.neural.flower.hosting import AppMember, HostedApp
-from ledgerfed.neural.flower.learner import AppLearner, first_model
-from ledgerfed.neural.round_config import MemberConfig, with_keys
-from ledgerfed.neural.worker import TIMEOUT, WorkerClient
 from ledgerfed.tasks.network.app_plan import plan_with_app, proximal_in_force
+from ledgerfed.tasks.network.clients.clients import check_pinned
+from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp
+from ledgerfed.tasks.network.clients.flower.learner import AppLearner, first_model
+from ledgerfed.tasks.network.clients.round_config import MemberConfig, with_keys
+from ledgerfed.tasks.network.clients.worker import TIMEOUT, WorkerClient
 from ledgerfed.tasks.network.simulation.members import ROUNDS, SimulatedMembers
 
 NodeConfigs = Mapping[str, Any] | Sequence[Mapping[str, Any]]

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
-from ledgerfed.simulation.byzantine import attacks_by_member
+from ledgerfed.node.simulation.byzantine import attacks_by_member
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 
 
 @dataclass(frozen=True, slots=True, eq=False)

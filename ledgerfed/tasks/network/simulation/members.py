@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.neural.learner import Learner
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.tasks.network.clients.learner import Learner
 
 ROUNDS: Final = 10
 """How many are played if neither the caller nor an app says."""

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.neural.learner import Learner
-from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import NodeTask
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.task import NodeTask
+from ledgerfed.tasks.network.clients.learner import Learner
 from ledgerfed.tasks.network.learner import NodeNetwork
 from ledgerfed.tasks.network.metrics import MetricsLog
 

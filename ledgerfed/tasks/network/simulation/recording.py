@@ -8,10 +8,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.measures.round_metrics import by_round, weighted_means
+from ledgerfed.node.simulation.loop import NAME
+from ledgerfed.node.simulation.record import PlayedRound
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.simulation.loop import NAME
-from ledgerfed.simulation.record import PlayedRound
+from ledgerfed.store.round_metrics import by_round, weighted_means
 from ledgerfed.tasks.network.files import note_certified
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.tracking import TrackedRun, Tracker

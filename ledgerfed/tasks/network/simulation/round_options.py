@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.network.links import Links
+from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.simulation.loop import NAME
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.simulation.sizes import Sizes, checked_sizes
+from ledgerfed.transport.links import Links
 
 
 @dataclass(frozen=True, slots=True)

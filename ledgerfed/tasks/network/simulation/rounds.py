@@ -8,26 +8,26 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.network.links import Links
-from ledgerfed.neural.early_stopping import has_stalled
-from ledgerfed.neural.gossip import Shown, distrusted, gossip
-from ledgerfed.neural.learner import Learner, evaluate_certified
-from ledgerfed.neural.task import NetworkTask
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.node.simulation.dry_run import TaskRun
+from ledgerfed.node.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.node.simulation.shards import MemoryShards, sizes_with_shards
+from ledgerfed.node.training.task import SatOut
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.vector import VectorUpdate
-from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.simulation.record import PlayedRound, PlayedRounds
-from ledgerfed.simulation.shards import MemoryShards, sizes_with_shards
+from ledgerfed.tasks.network.clients.early_stopping import has_stalled
+from ledgerfed.tasks.network.clients.gossip import Shown, distrusted, gossip
+from ledgerfed.tasks.network.clients.learner import Learner, evaluate_certified
+from ledgerfed.tasks.network.clients.task import NetworkTask
+from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.counting_learner import CountingLearner
 from ledgerfed.tasks.network.metrics import MetricsLog
-from ledgerfed.training.task import SatOut
+from ledgerfed.transport.links import Links
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
-    from ledgerfed.simulation.federation import SimulatedMember
+    from ledgerfed.node.simulation.federation import SimulatedMember
 
 
 class NetworkRun(TaskRun):

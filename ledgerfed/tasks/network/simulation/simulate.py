@@ -9,24 +9,20 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ledgerfed.audit.results.lighter_updates import lighter_updates
+from ledgerfed.audit.results.network_credit import credit_of
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.measures.lighter_updates import lighter_updates
-from ledgerfed.measures.network_credit import credit_of
-from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.membership.optimizer_plan import proximal_keys
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
-from ledgerfed.network.links import DEGREE, FULL
-from ledgerfed.neural.client_calls import Array
-from ledgerfed.neural.clients import Client, ClientLearner, check_pinned, found, to_arrays
-from ledgerfed.neural.distillation import DistillingLearner, found_distillation
-from ledgerfed.neural.export import write_safetensors
-from ledgerfed.neural.flower.learner import NO_LOSS
-from ledgerfed.neural.learner import Learner, evaluate_certified
-from ledgerfed.neural.public_set import read_public
-from ledgerfed.neural.round_config import MemberConfig, RoundNumber, with_keys
-from ledgerfed.neural.time_limit import Turns
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.node.simulation.absences import absences
+from ledgerfed.node.simulation.loop import Until, announcing, play_task
+from ledgerfed.node.simulation.notes import warn
+from ledgerfed.node.simulation.progress import progress_bar
+from ledgerfed.node.simulation.record import KeptModel, PlayedRound, PlayedRounds, required_best
+from ledgerfed.node.simulation.verdicts import is_rejected, released_first, round_table, verdict_table
+from ledgerfed.node.simulation.workspace import workspace_of
+from ledgerfed.node.training.task import SatOut
 from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
@@ -35,13 +31,17 @@ from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
-from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.loop import Until, announcing, play_task
-from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.record import KeptModel, PlayedRound, PlayedRounds, required_best
-from ledgerfed.simulation.verdicts import is_rejected, released_first, round_table, verdict_table
-from ledgerfed.simulation.workspace import workspace_of
+from ledgerfed.store.round_metrics import RoundMetrics, standing
+from ledgerfed.tasks.network.clients.client_calls import Array
+from ledgerfed.tasks.network.clients.clients import Client, ClientLearner, check_pinned, found, to_arrays
+from ledgerfed.tasks.network.clients.distillation import DistillingLearner, found_distillation
+from ledgerfed.tasks.network.clients.export import write_safetensors
+from ledgerfed.tasks.network.clients.flower.learner import NO_LOSS
+from ledgerfed.tasks.network.clients.learner import Learner, evaluate_certified
+from ledgerfed.tasks.network.clients.public_set import read_public
+from ledgerfed.tasks.network.clients.round_config import MemberConfig, RoundNumber, with_keys
+from ledgerfed.tasks.network.clients.time_limit import Turns
+from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.options import GROUPS
@@ -52,7 +52,7 @@ from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
-from ledgerfed.training.task import SatOut
+from ledgerfed.transport.links import DEGREE, FULL
 
 if TYPE_CHECKING:
     import pandas as pd

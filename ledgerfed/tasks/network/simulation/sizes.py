@@ -8,12 +8,12 @@ from typing import Any, Final, TypeAlias
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
-from ledgerfed.membership.stakes import with_sizes
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.membership.declared_sizes import with_sizes
+from ledgerfed.node.simulation.shards import MemoryShards
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.sizes import require_size
-from ledgerfed.simulation.shards import MemoryShards
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
+from ledgerfed.tasks.network.clients.vectors import read_model
 
 CLAIMED: Final = "claimed"
 Sizes: TypeAlias = Mapping[Any, int] | str | None

@@ -1,7 +1,7 @@
 """Compares local, federated and centralized risk models on cases that none of them was trained on.
 
 A gain is that in log loss over the member's local model. A sentence names one only where its confidence
-interval excludes zero (`measures.gain`).
+interval excludes zero (`data.gain`).
 """
 
 from __future__ import annotations
@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ledgerfed.data.gain import Gain, Losses, gain_over_units, standing_out
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
-from ledgerfed.measures.gain import Gain, Losses, gain_over_units, standing_out
-from ledgerfed.risk.cohort import FOLDS, Cohort
-from ledgerfed.risk.measuring import WEIGHTED, Measured, ends_early
-from ledgerfed.risk.totals import in_units
-from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
+from ledgerfed.tasks.risk.model.measuring import WEIGHTED, Measured, ends_early
+from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.shortage import for_fold
 

@@ -8,23 +8,23 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.measures import counted_cases as why
-from ledgerfed.measures.counted_cases import MemberCases, published_cases
-from ledgerfed.measures.defences import Defences
-from ledgerfed.measures.estimable import CASES_PER_COLUMN, ColumnFacts, centred
-from ledgerfed.measures.metrics import auroc
+from ledgerfed.audit.results import counted_cases as why
+from ledgerfed.audit.results.counted_cases import MemberCases, published_cases
+from ledgerfed.audit.results.defences import Defences
+from ledgerfed.audit.results.estimable import CASES_PER_COLUMN, ColumnFacts, centred
+from ledgerfed.data.metrics import auroc
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS, Values, read_mark
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.column_marks import at_limit, column_marks
-from ledgerfed.risk.disclosure import shortage
-from ledgerfed.risk.likelihood import RiskRows
-from ledgerfed.risk.masking import masked
-from ledgerfed.risk.shared_model import in_floats
-from ledgerfed.risk.units import Design, modality_of_columns
-from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.loop import NAME
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.column_marks import at_limit, column_marks
+from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.shared_model import in_floats
+from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.rounds import Given
 

@@ -10,39 +10,39 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.audit.results.odds_ratios import OwnCovariance
 from ledgerfed.consensus.newton.totals import basis_in_force
-from ledgerfed.measures.odds_ratios import OwnCovariance
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.node.simulation.loop import NAME
+from ledgerfed.node.training.sum_task import SumTask
+from ledgerfed.node.training.task import Task
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
-from ledgerfed.risk.baseline import intercept_terms
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.descent_task import DescentSums
-from ledgerfed.risk.disclosure import shortage
-from ledgerfed.risk.imputation import completed
-from ledgerfed.risk.likelihood import RiskRows, risk_of
-from ledgerfed.risk.local import LocalFit, fit_alone
-from ledgerfed.risk.newton import newton_step
-from ledgerfed.risk.noise_task import NoisySums
-from ledgerfed.risk.own_information import own_covariance
-from ledgerfed.risk.own_weight import own_weight
-from ledgerfed.risk.predict import Predictor, require_round
-from ledgerfed.risk.rare_cases import without_rare
-from ledgerfed.risk.ridge import choose_ridge, first_ridge
-from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, solved, total
-from ledgerfed.risk.sum_choice import sums_of
-from ledgerfed.risk.sum_task import RiskSums
-from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
-from ledgerfed.risk.totals import in_units
-from ledgerfed.risk.units import Design
-from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.loop import NAME
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.model.baseline import intercept_terms
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.imputation import completed
+from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of
+from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.newton import newton_step
+from ledgerfed.tasks.risk.model.noise_task import NoisySums
+from ledgerfed.tasks.risk.model.own_information import own_covariance
+from ledgerfed.tasks.risk.model.own_weight import own_weight
+from ledgerfed.tasks.risk.model.predict import Predictor, require_round
+from ledgerfed.tasks.risk.model.rare_cases import without_rare
+from ledgerfed.tasks.risk.model.ridge import choose_ridge, first_ridge
+from ledgerfed.tasks.risk.model.shared_model import SharedModel, penalty_matrix, solved, total
+from ledgerfed.tasks.risk.model.sum_choice import sums_of
+from ledgerfed.tasks.risk.model.sum_task import RiskSums
+from ledgerfed.tasks.risk.model.task import MOST_ROUNDS, RiskTask
+from ledgerfed.tasks.risk.model.totals import in_units
+from ledgerfed.tasks.risk.model.units import Design
 from ledgerfed.tasks.risk.simulation.rounds import RiskRounds, play_risk
 from ledgerfed.tasks.risk.simulation.shortage import require_senders
 from ledgerfed.tasks.risk.simulation.sums import play_sums
-from ledgerfed.training.sum_task import SumTask
-from ledgerfed.training.task import Task
 
 Attack = Callable[[Any], Any]
 """Turns a member's honest task, a `RiskTask` or a `SumTask`, into what it does as a Byzantine member."""

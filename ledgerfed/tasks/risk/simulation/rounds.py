@@ -7,16 +7,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from ledgerfed.errors import FitError
+from ledgerfed.node.simulation.dry_run import TaskRun
+from ledgerfed.node.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.node.simulation.record import PlayedRounds
+from ledgerfed.node.training.task import SatOut, Task
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.task import MOST_ROUNDS
-from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
-from ledgerfed.simulation.record import PlayedRounds
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.training.task import SatOut, Task
+from ledgerfed.tasks.risk.model.task import MOST_ROUNDS
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from ledgerfed.data.modalities.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, updates_among
-from ledgerfed.modalities.labels import listed
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.cohort import FOLDS, Cohort
-from ledgerfed.risk.disclosure import shortage
 from ledgerfed.tasks.risk.defaults import fewest_steps
+from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
+from ledgerfed.tasks.risk.model.disclosure import shortage
 
 
 def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:

@@ -11,13 +11,19 @@ from typing import Any, Final
 import numpy as np
 import pandas as pd
 
+from ledgerfed.audit.results.defence_notes import Grave, notes_on
+from ledgerfed.audit.results.defences import Defences
+from ledgerfed.audit.results.descent_progress import FitProgress, agreement_of
+from ledgerfed.audit.results.odds_ratios import normal_quantile
+from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.measures.defence_notes import Grave, notes_on
-from ledgerfed.measures.defences import Defences
-from ledgerfed.measures.descent_progress import FitProgress, agreement_of
-from ledgerfed.measures.odds_ratios import normal_quantile
-from ledgerfed.modalities.labels import counted
-from ledgerfed.modalities.read import Data
+from ledgerfed.node.simulation.absences import absences
+from ledgerfed.node.simulation.byzantine import attacks_by_member
+from ledgerfed.node.simulation.loop import NAME
+from ledgerfed.node.simulation.notes import warn
+from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
+from ledgerfed.node.simulation.workspace import workspace_of
 from ledgerfed.options import given_for, simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
@@ -25,26 +31,26 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.released import keep_released
-from ledgerfed.risk.case_table import member_table
-from ledgerfed.risk.checks import leaks
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.data import RiskData, notes_of
-from ledgerfed.risk.disclosure import shortage
-from ledgerfed.risk.follow_up import follow_up_notes
-from ledgerfed.risk.founding import as_pinned, basis_of, survey
-from ledgerfed.risk.one_table import chosen_modality, joined, own_columns, roles_of, with_own_columns
-from ledgerfed.risk.options import RiskOptions
-from ledgerfed.risk.own_settings import OwnSettings
-from ledgerfed.risk.predict import doubts, traced
-from ledgerfed.risk.site_differences import under_other_names, with_other_codes
-from ledgerfed.risk.units import design_of
-from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.byzantine import attacks_by_member
-from ledgerfed.simulation.loop import NAME
-from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.verdicts import released_first, round_table, verdict_table
-from ledgerfed.simulation.workspace import workspace_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.model.case_table import member_table
+from ledgerfed.tasks.risk.model.checks import leaks
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.data import RiskData, notes_of
+from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
+from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
+from ledgerfed.tasks.risk.model.one_table import (
+    chosen_modality,
+    joined,
+    own_columns,
+    roles_of,
+    with_own_columns,
+)
+from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.own_settings import OwnSettings
+from ledgerfed.tasks.risk.model.predict import doubts, traced
+from ledgerfed.tasks.risk.model.site_differences import under_other_names, with_other_codes
+from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.options import GROUPS, HiddenFit, Predictors, RiskPlan
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
@@ -92,7 +98,7 @@ def simulate_risk(
         modalities: tables by name; a member or a case may lack any of them. Without modalities, the other
             columns of `outcomes` are the predictors, and the table needs no ids.
         columns: column settings by table, such as {"labs": {"hgb": {"name": "hb"}}}; those under "members"
-            and a member's name are for its rows alone (`risk.own_settings`).
+            and a member's name are for its rows alone (`risk.model.own_settings`).
         byzantine: members that attack, by name, and how: "label flip", or "flip", reverses their outcomes.
         cache: a folder for the encodings of recordings and images.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
@@ -102,8 +108,8 @@ def simulate_risk(
             updates. Otherwise secure sums start from coarse ranges, and open updates need `units`.
         chosen: the task's settings, such as `predictors` and `epsilon` (docs/reference/settings.md).
 
-    `risk.options.RiskOptions` explains `encoders` and `units`, docs/how-to/risk.md the method. The member
-    with the most cases is the founder, whose units are shared. Whatever is doubtful in the input is a
+    `risk.model.options.RiskOptions` explains `encoders` and `units`, docs/how-to/risk.md the method. The
+    member with the most cases is the founder, whose units are shared. Whatever is doubtful in the input is a
     warning and a note.
     Raises:
         InvalidValueError: the input cannot be used, or too few members have events enough.
@@ -222,8 +228,8 @@ class RiskSimulation:
 
         A case with a member gets that member's personal model, any other the global one. Without `cases`,
         every unit is predicted at its newest time; without `modalities`, those of the training are read.
-        `risk.predict.Predictor.columns` explains the columns; `round` chooses that round's model in place of
-        the last; a simulation in a `workspace` has only the last.
+        `risk.model.predict.Predictor.columns` explains the columns; `round` chooses that round's model in
+        place of the last; a simulation in a `workspace` has only the last.
         """
         federation = self._federation if round is None else self._federation.after_round(round)
         normal_quantile(level)
@@ -283,7 +289,7 @@ class RiskSimulation:
         return on_test_cases(federation, tests)
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
-        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`).
+        """Return the global model's odds ratios with confidence intervals (`audit.results.odds_ratios`).
 
         One that would mislead is NaN, and `withheld` says why. They describe a model that predicts; to
         estimate and test an effect, use `simulate_statistics(...).glm` (docs/how-to/statistics.md).

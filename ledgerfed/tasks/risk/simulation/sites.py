@@ -11,25 +11,25 @@ import numpy as np
 import pandas as pd
 from threadpoolctl import threadpool_limits
 
+from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Texts, Work
+from ledgerfed.data.modalities.events import is_list
+from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.outcomes import Outcomes, latest_cases, read_cases
+from ledgerfed.data.modalities.read import Data
+from ledgerfed.data.modalities.source import open_source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
-from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
-from ledgerfed.modalities.events import is_list
-from ledgerfed.modalities.labels import counted
-from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
-from ledgerfed.modalities.read import Data
-from ledgerfed.modalities.source import open_source
+from ledgerfed.node.simulation.notes import warn
+from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.cohort import Cohort, cohort_of
-from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
-from ledgerfed.risk.event_tables import without_lacking
-from ledgerfed.risk.founding import Survey
-from ledgerfed.risk.one_table import as_asked, for_test, roles_of
-from ledgerfed.risk.own_settings import OUTCOMES, OwnSettings
-from ledgerfed.risk.predict import doubts
-from ledgerfed.risk.since_entry import OwnLog, with_entry
-from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
+from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
+from ledgerfed.tasks.risk.model.event_tables import without_lacking
+from ledgerfed.tasks.risk.model.founding import Survey
+from ledgerfed.tasks.risk.model.one_table import as_asked, for_test, roles_of
+from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
+from ledgerfed.tasks.risk.model.predict import doubts
+from ledgerfed.tasks.risk.model.since_entry import OwnLog, with_entry
 
 
 @contextmanager

@@ -11,22 +11,22 @@ from ledgerfed.consensus.newton.sums import KEPT, batches_in, plan_of, usual_siz
 from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
+from ledgerfed.node.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.node.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.training.sum_task import SumTask
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.noise import noise_terms
-from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
-from ledgerfed.simulation.record import PlayedRound, PlayedRounds
-from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.noise import noise_terms
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.tasks.risk.options import ONE_PASS, require_fit
 from ledgerfed.tasks.risk.simulation.rounds import Given, RiskRounds, last_fit, uncertified
 from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
-from ledgerfed.training.sum_task import SumTask
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
 Rules:
 - an id must be in one of the member's files, in its journal, or withdrawn already. Else nobody is withdrawn;
 - the member's files are only read, and one that cannot be read stops no withdrawal of a known id;
-- the record is written first: from then on, nothing reads the unit's rows (`risk.withdrawn_cases`).
+- the record is written first: from then on, nothing reads the unit's rows (`risk.model.withdrawn_cases`).
 """
 
 from __future__ import annotations
@@ -16,21 +16,21 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.data.modalities.cache import erase_all_but
+from ledgerfed.data.modalities.encoder import ModalityTable, Texts
+from ledgerfed.data.modalities.labels import counted, labels, listed
+from ledgerfed.data.modalities.read import read_modality
+from ledgerfed.data.modalities.same_ids import plain, spellings
+from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets
-from ledgerfed.modalities.cache import erase_all_but
-from ledgerfed.modalities.encoder import ModalityTable, Texts
-from ledgerfed.modalities.labels import counted, labels, listed
-from ledgerfed.modalities.read import read_modality
-from ledgerfed.modalities.same_ids import plain, spellings
-from ledgerfed.modalities.source import open_source
-from ledgerfed.modalities.withdrawn import Withdrawn
-from ledgerfed.risk.data import RiskData
-from ledgerfed.risk.one_table import joined_by
-from ledgerfed.runtime.health.concerns import concerns_in
-from ledgerfed.runtime.health.standing import read_sight
-from ledgerfed.runtime.storage.directory import ENCODINGS
-from ledgerfed.runtime.storage.withdrawal_record import Entry, add_to_record, read_record
+from ledgerfed.node.runtime.health.concerns import concerns_in
+from ledgerfed.node.runtime.health.standing import read_sight
+from ledgerfed.node.runtime.storage.directory import ENCODINGS
+from ledgerfed.node.runtime.storage.withdrawal_record import Entry, add_to_record, read_record
 from ledgerfed.tasks.risk.cohort_files import risk_data
+from ledgerfed.tasks.risk.model.data import RiskData
+from ledgerfed.tasks.risk.model.one_table import joined_by
 from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
 from ledgerfed.tasks.withdrawal import State, Withdrawal, units_of
 

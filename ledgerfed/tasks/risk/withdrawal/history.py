@@ -3,8 +3,8 @@
 Rules:
 - the evidence is the certified manifests, and the journal's record of what stood behind each update or sum;
 - an update or a sum of this member that the journal does not know, as after a restore, may have had anybody;
-- with open updates, the first model without a unit is that of `risk.refit`. A fit by descent begins from
-  nothing, so it is that of the first fit none of whose sums had the unit. Other secure sums and a
+- with open updates, the first model without a unit is that of `risk.model.refit`. A fit by descent begins
+  from nothing, so it is that of the first fit none of whose sums had the unit. Other secure sums and a
   Transformer's weights add up over the rounds, so they never lose one.
 """
 
@@ -18,25 +18,25 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from ledgerfed.consensus.newton.totals import is_totals
+from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
-from ledgerfed.modalities.withdrawn import Withdrawn
-from ledgerfed.node.secure.spending import SPENT, Spending
+from ledgerfed.node.rounds.secure.spending import SPENT, Spending
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import JOINED
+from ledgerfed.node.runtime.storage.member_record import MemberData
+from ledgerfed.node.runtime.storage.withdrawal_record import Entry
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.sums import Sums
-from ledgerfed.risk.behind import Behind
-from ledgerfed.risk.fit_patients import MOST_FITS
-from ledgerfed.risk.refit import first_refit, has_update_of, last_with
-from ledgerfed.risk.sum_choice import units_of
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import JOINED
-from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.runtime.storage.withdrawal_record import Entry
 from ledgerfed.store import BlobStore, open_store
 from ledgerfed.tasks.risk.fit_calls import PAUSE_DAYS
 from ledgerfed.tasks.risk.learner import CASES
+from ledgerfed.tasks.risk.model.behind import Behind
+from ledgerfed.tasks.risk.model.fit_patients import MOST_FITS
+from ledgerfed.tasks.risk.model.refit import first_refit, has_update_of, last_with
+from ledgerfed.tasks.risk.model.sum_choice import units_of
 from ledgerfed.tasks.withdrawal import State, Withdrawal
 
 _ELSEWHERE: Final = "on all members' nodes and in audit bundles"

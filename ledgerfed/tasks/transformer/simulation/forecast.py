@@ -12,34 +12,34 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.series import Panel
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.network import Shared, linear_part
-from ledgerfed.forecasting.training.update import UpdateMaker
-from ledgerfed.measures.round_metrics import RoundMetrics, standing
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
-from ledgerfed.neural.clients import ClientLearner, found
-from ledgerfed.neural.export import write_safetensors
-from ledgerfed.neural.forecast_model import ForecastTransformer
-from ledgerfed.neural.forecast_plan import ForecastPlan, plan_for
-from ledgerfed.neural.forecast_windows import Windows, trainable
-from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
-from ledgerfed.neural.schedule import Schedule
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.node.simulation.absences import absences
+from ledgerfed.node.simulation.loop import Until, announcing, play_task, seats_among
+from ledgerfed.node.simulation.record import KeptModel, required_best
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
-from ledgerfed.series import Panel
-from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.loop import Until, announcing, play_task, seats_among
-from ledgerfed.simulation.record import KeptModel, required_best
+from ledgerfed.store.round_metrics import RoundMetrics, standing
+from ledgerfed.tasks.forecast.model.network import Shared, linear_part
+from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
+from ledgerfed.tasks.network.clients.clients import ClientLearner, found
+from ledgerfed.tasks.network.clients.export import write_safetensors
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.tasks.network.clients.schedule import Schedule
+from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.attacks import SignFlipping
 from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
+from ledgerfed.tasks.transformer.model.forecast_model import ForecastTransformer
+from ledgerfed.tasks.transformer.model.forecast_plan import ForecastPlan, plan_for
+from ledgerfed.tasks.transformer.model.forecast_windows import Windows, trainable
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -100,7 +100,7 @@ def play_transformer(
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: the network would be too large.
     """
-    from ledgerfed.neural.forecast_client import ForecastClient
+    from ledgerfed.tasks.transformer.model.forecast_client import ForecastClient
 
     seen: dict[str, list[Panel]] = {member: [] for member in owners}
     for member, panel in zip(owners, panels, strict=True):

@@ -11,42 +11,39 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 import pandas as pd
 
+from ledgerfed.audit.results.lighter_updates import lighter_updates
 from ledgerfed.consensus.finish import Finish
+from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
-from ledgerfed.measures.lighter_updates import lighter_updates
-from ledgerfed.measures.round_metrics import standing
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
-from ledgerfed.modalities.read import Data
-from ledgerfed.network.links import DEGREE, FULL
-from ledgerfed.neural.clients import ClientLearner, found
-from ledgerfed.neural.export import write_safetensors
-from ledgerfed.neural.learner import Learner, Vector
-from ledgerfed.neural.risk_ensemble import TRANSFORMER, Ensemble, comparison
-from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, selected
-from ledgerfed.neural.vectors import read_model
+from ledgerfed.node.simulation.absences import absences
+from ledgerfed.node.simulation.loop import Until, announcing, play_task
+from ledgerfed.node.simulation.notes import warn
+from ledgerfed.node.simulation.record import KeptModel, required_best
+from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.small_federation import caveats
-from ledgerfed.risk.checks import leaks, without
-from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.data import RiskData, notes_of
-from ledgerfed.risk.doubtful_values import checked_values
-from ledgerfed.risk.founding import as_pinned, basis_of, survey
-from ledgerfed.risk.options import RiskOptions
-from ledgerfed.risk.predict import doubts, require_round, traced
-from ledgerfed.risk.units import design_of
-from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.loop import Until, announcing, play_task
-from ledgerfed.simulation.notes import warn
-from ledgerfed.simulation.record import KeptModel, required_best
-from ledgerfed.simulation.verdicts import released_first, round_table, verdict_table
+from ledgerfed.store.round_metrics import standing
+from ledgerfed.tasks.network.clients.clients import ClientLearner, found
+from ledgerfed.tasks.network.clients.export import write_safetensors
+from ledgerfed.tasks.network.clients.learner import Learner, Vector
+from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.history import history_table
 from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
+from ledgerfed.tasks.risk.model.checks import leaks, without
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.data import RiskData, notes_of
+from ledgerfed.tasks.risk.model.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
+from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.predict import doubts, require_round, traced
+from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -55,9 +52,12 @@ from ledgerfed.tasks.risk.simulation.sites import (
     members_of,
     one_thread,
 )
+from ledgerfed.tasks.transformer.model.risk_ensemble import TRANSFORMER, Ensemble, comparison
+from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, selected
+from ledgerfed.transport.links import DEGREE, FULL
 
 if TYPE_CHECKING:
-    from ledgerfed.neural.risk_client import RiskClient
+    from ledgerfed.tasks.transformer.model.risk_client import RiskClient
 
 ROUNDS: Final = 40
 ALONE: Final = "transformer alone"
@@ -106,7 +106,7 @@ def simulate_risk_transformer(
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: the input cannot be used, or no round is certified.
     """
-    from ledgerfed.neural.risk_client import SCHEDULE, RiskClient
+    from ledgerfed.tasks.transformer.model.risk_client import SCHEDULE, RiskClient
 
     checked_count("rounds", rounds)
     round_options = RoundOptions.chosen(

@@ -1,0 +1,1 @@
+"""The programs behind `make bench` and the documented measurements, by subject."""

@@ -1,0 +1,1 @@
+"""Results and measures that need no private data, for members and auditors alike."""

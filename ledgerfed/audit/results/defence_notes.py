@@ -1,0 +1,320 @@
+"""Says what the defences did to a risk model: a line for each that acted, however many the members are.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import asdict
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.audit.results import counted_cases as why
+from ledgerfed.audit.results.counted_cases import MemberCases
+from ledgerfed.audit.results.defences import Defences
+from ledgerfed.audit.results.estimable import CONSTANT, CUT, MASKED, SEPARATION, Counts, Flags, levels_of
+from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
+from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
+from ledgerfed.protocol.manifest import Reason
+
+Name = Callable[[int], str]
+"""Returns what a sentence calls the member with a registry index."""
+NAMED: Final = 5
+MOSTLY: Final = 0.75
+"""It is grave if less than this share of the cases counts."""
+SLIGHT: Final = 0.005
+"""A loss of weight, or a share of the ridge, that rounds to 0 % is not worth a line."""
+
+
+class Grave(str):
+    """A line that a caller should also get as a warning."""
+
+    __slots__ = ()
+
+
+def by_index(node: int) -> str:
+    """Return a member as documents without names call it."""
+    return f"member {node}"
+
+
+def notes_on(found: Defences, name: Name = by_index) -> list[str]:
+    """Return a line for each thing that has changed the result; the `Grave` ones come first."""
+    of_sums = _in_descent if found.config.has_descent else _in_sums
+    of_weights = of_sums if found.is_hidden else _weights
+    lines = (
+        *map(Grave, (*_unfinished(found), *_left_out(found, name))),
+        *of_weights(found, name),
+        *_masked(found),
+        *map(Grave, _separation(found)),
+        *map(str if found.basis.is_penalised else Grave, _collinear(found)),
+        *_cut(found),
+        *_ridge(found),
+        *_unknown(found),
+    )
+    return sorted(lines, key=lambda line: not isinstance(line, Grave))
+
+
+def own_notes(found: Defences, node: int | None, cases: int, hidden: Counts, cut: Counts) -> Iterator[str]:
+    """Yield what only a member knows: of its own `cases`, the values [p] that are `hidden` or `cut`."""
+    own = found.members[node] if node is not None and node < len(found.members) else None
+    if own is not None and own.sent and min(own.counted or 0, own.sent) < (1 - SLIGHT) * max(cases, own.sent):
+        yield (
+            f"this member has {cases:,} cases; its update in round {found.manifest.round} is made of "
+            f"{own.sent:,}, which count for {own.counted:,.0f}"
+        )
+    for counts, done in ((hidden, "keeps back, as too rare,"), (cut, f"cuts at {found.basis.limit} scales")):
+        if (counts := counts * found.findings.used).any():
+            yield f"this member {done} {_count(counts.sum(), 'value')} of {_most(found, counts)}"
+
+
+def member_rows(found: Defences) -> list[dict[str, Any]]:
+    """Return each member's cases as a JSON object."""
+    return [asdict(member) | {"reasons": [*member.reasons]} for member in found.members]
+
+
+def _unfinished(found: Defences) -> Iterator[str]:
+    if not found.fit.converged:
+        state = "not all planned sums are in" if found.is_hidden else "the fit has not converged"
+        remedy = "" if found.is_hidden else "; if it never does, choose a larger `ridge`"
+        yield f"{state} by round {found.manifest.round}, so risks and odds ratios are not final{remedy}"
+
+
+def _unknown(found: Defences) -> Iterator[str]:
+    if found.unread:
+        yield "the round's updates are not here, so masked, cut and separating columns cannot be named"
+    if found.is_hidden and not found.columns.is_exact:
+        cut = "cut values, " * bool(found.basis.limit)
+        own = "clipping" if found.config.has_descent else "weight"
+        yield f"updates are hidden, so each member's {own}, {cut}separation and collinearity are not known"
+    if found.config.has_descent:
+        yield NO_INTERVALS if found.own is None else OWN_INTERVALS
+
+
+def _left_out(found: Defences, name: Name) -> Iterator[str]:
+    least, members = found.basis.min_events, found.members
+    if short := [m for m in members if why.TOO_FEW_EVENTS in m.reasons]:
+        others = [m for m in members if why.TOO_FEW_EVENTS not in m.reasons]
+        each = [f"{name(m.node)} has {_count(m.events or 0, 'event')} in {m.cases}" for m in short]
+        yield (
+            f"{len(short)} of {len(members)} members sent nothing, as an update needs {least} events and as "
+            f"many non-events (min_events) from {found.basis.min_units} patients or machines: "
+            f"{_few(each, most=3)}. This selects on the outcome: {_rate(short)} of their "
+            f"{_cases(short):,} cases have the event, and {_rate(others)} of the others; secure "
+            "aggregation takes all"
+        )
+    if silent := [m for m in members if why.SENT_NOTHING in m.reasons]:
+        line = f"{len(silent)} of {len(members)} members sent nothing: {_members(silent, name)}"
+        if all(m.cases is not None for m in silent):
+            yield f"{line}; their {_cases(silent):,} cases are left out"
+        else:
+            yield (
+                f"{line}. A member with fewer than {least} events or non-events (min_events) must not, which "
+                "selects on the outcome; the ledger has neither their reason nor their number of cases"
+            )
+    told_elsewhere = Reason.ADMITTED, Reason.ABSENT, Reason.EXCLUDED
+    refused = (v for v in found.manifest.verdicts if v.reason not in told_elsewhere)
+    if said := _few([f"{name(verdict.index)} {verdict.reason.words}" for verdict in refused], "; "):
+        yield f"rejected in round {found.manifest.round}, and without weight: {said}"
+    if rare := [m for m in members if why.RARE_VALUES in m.reasons]:
+        yield (
+            f"{sum((m.cases or 0) - (m.sent or 0) for m in rare):,} cases of {_count(len(rare), 'member')} "
+            f"are left out, as they have a value that fewer than {least} of their member's cases have"
+        )
+
+
+def _weights(found: Defences, name: Name) -> Iterator[str]:
+    admitted = [m for m in found.members if found.manifest.verdicts[m.node].admitted]
+    if lighter := [m for m in admitted if (m.counted or 0) < (1 - SLIGHT) * (m.sent or 0)]:
+        sent, counted = sum(m.sent or 0 for m in admitted), found.counted or 0
+        line = (
+            f"{len(lighter)} of {len(admitted)} updates have less than full weight, so their {sent:,} cases "
+            f"count for {counted:,.0f} ({counted / sent:.0%}): {_lightest(lighter, name, lambda m: m.sent)}"
+        )
+        yield Grave(line) if counted < MOSTLY * sent else line
+
+
+def _in_descent(found: Defences, name: Name) -> Iterator[str]:
+    if (progress := found.progress) is None:
+        return
+    yield from map(Grave, progress.findings(name))
+    if absent := [m for m in found.members if why.NOT_IN_FIT in m.reasons]:
+        yield Grave(
+            f"fit {progress.fit} ended without {len(absent)} of {len(found.members)} members, which had too "
+            f"few patients or machines, came late or missed a sum: {_members(absent, name)}. Their cases "
+            "count at most through the steps before they left"
+        )
+    if larger := [m for m in found.members if why.SIZE_CAP in m.reasons]:
+        sent, counted = sum(m.sent or 0 for m in found.members), found.counted or 0
+        line = (
+            f"a member above the usual size counts for less, so the {sent:,} cases in the hidden sums count "
+            f"for {counted:,.0f} ({counted / sent:.0%}): {_lightest(larger, name, lambda m: m.sent)}"
+        )
+        yield Grave(line) if counted < MOSTLY * sent else line
+    yield (
+        "each member's gradient is clipped and has noise, so odds ratios are approximate. Clipping has left "
+        f"about {found.unclipped:.0%} of the cases' weight, and takes most from members unlike the others"
+    )
+
+
+def _in_sums(found: Defences, name: Name) -> Iterator[str]:
+    privacy, sums, counted = found.config.privacy, found.manifest.sums, found.counted
+    if privacy is None or sums is None:
+        return
+    if counted is None:
+        yield (
+            "under differential privacy, each patient or machine is clipped to the same weight and each sum "
+            "has noise: odds ratios are shrunk, intervals are rough, and the cases that count are not known"
+        )
+        return
+    known = [m for m in found.members if m.cases and m.counted]
+    given, of = (_cases(known), "cases") if known else (found.fit.cases, "cases that members declare")
+    line = f"in the hidden sums, the {given:,} {of} count for {counted:,.0f} ({counted / max(1, given):.0%})"
+    if lighter := [m for m in known if m.reasons]:
+        line += f", and odds ratios are approximate: {_lightest(lighter, name, lambda m: m.cases)}"
+        yield Grave(line) if counted < MOSTLY * given else line
+    elif counted < (1 - SLIGHT) * given:
+        half = "the first batch has half its weight, and " * (sums.opened - bool(sums.totals) > 1)
+        yield f"{line}: {half}a large or unusual batch is scaled to the bounds; odds ratios are approximate"
+    if sums.totals and not known:
+        yield (
+            f"{sums.totals[0] * privacy.min_cases:,} further patients or machines have given the shared "
+            "units, and are not in the model"
+        )
+
+
+def _lightest(members: Sequence[MemberCases], name: Name, of: Callable[[MemberCases], int | None]) -> str:
+    """Return the members that lose most cases, each with its reasons."""
+    ranked = sorted(members, key=lambda m: (m.counted or 0) - (of(m) or 0))
+    said = [
+        f"{name(m.node)} counts for {m.counted:,.0f} of {of(m):,} ({', '.join(m.reasons)})" for m in ranked
+    ]
+    return _few(said, "; ", 3)
+
+
+def _masked(found: Defences) -> Iterator[str]:
+    facts, result, least = found.columns, found.findings, found.basis.min_events
+    rule = f"a value that fewer than {least} of a member's cases have (min_events) is masked"
+    if (lost := result.reasons[MASKED]).any():
+        hidden = facts.hidden * lost
+        said = [
+            f"{_column(found, j)} ("
+            + (f"{hidden[j]} of {hidden[j] + facts.shown[j]:.0f}" if facts.is_exact else f"up to {hidden[j]}")
+            + f" cases, at {_count(facts.masking[j], 'member')})"
+            for j in np.argsort(-hidden, kind="stable")[: lost.sum()]
+        ]
+        yield Grave(
+            f"{rule}, so there is no odds ratio for {_few(said)}. The model may misjudge the risk of such "
+            "cases, and where they are recoded, related features take over part of the effect"
+        )
+        rule = "fewer values are masked"
+    if (slight := (facts.hidden > 0) & result.used & ~lost).any():
+        most = "" if facts.is_exact else "at most "
+        yield (
+            f"{rule}: {most}{_count(facts.hidden[slight].sum(), 'value')} of {_columns(found, slight)}, no "
+            "more than a tenth of each; these keep their odds ratios"
+        )
+
+
+def _separation(found: Defences) -> Iterator[str]:
+    separates, sides = found.findings.reasons[SEPARATION], found.columns.sides
+    if not separates.any():
+        return
+    plain = np.isin(sides, (EVENTS, NON_EVENTS)).any(1) & separates
+    said = [*dict.fromkeys(_one_sided(found, j) for j in np.flatnonzero(plain).tolist())]
+    what = _few(said, "; ") or "some features, alone or together, tell the outcome of some cases for certain"
+    held = "only the ridge keeps the estimate finite" if found.basis.is_penalised else "no estimate is finite"
+    yield (
+        f"separation: {what}. So {held}, and there is no odds ratio for {_columns(found, separates)}; remove "
+        "what gives the outcome away, or merge rare levels"
+    )
+
+
+def _one_sided(found: Defences, j: int) -> str:
+    column, (upper, lower) = found.basis.columns[j], found.columns.sides[j]
+    if not column.flag or {upper, lower} == {EVENTS, NON_EVENTS}:
+        return f"{_column(found, j)} divides the events from the non-events"
+    outcome, cases = upper, f"with {_column(found, j)}"
+    if upper not in (EVENTS, NON_EVENTS):
+        outcome, cases = lower, f"without {_column(found, j)}"
+        if any(j in places and len(places) > 1 for places in levels_of(found.basis)):
+            cases = f"at the reference level of {column.feature.partition('=')[0]!r}"
+    return f"{'every' if outcome == EVENTS else 'no'} case {cases} has the event"
+
+
+def _collinear(found: Defences) -> Iterator[str]:
+    if groups := found.findings.collinear:
+        said = _few([f"({_few(_column(found, j) for j in group)})" for group in groups], most=3)
+        yield (
+            f"collinear or duplicated columns, which follow from each other: {said}. They share one effect, "
+            "and get no odds ratio; remove the redundant ones to get it. Risks are not affected"
+        )
+    if (flat := found.findings.reasons[CONSTANT]).any():
+        yield f"the cases that count do not vary in {_columns(found, flat)}, so there is no odds ratio"
+
+
+def _cut(found: Defences) -> Iterator[str]:
+    cut, lost = found.columns.cut * found.findings.used, found.findings.reasons[CUT]
+    if cut.any():
+        values = _count(cut.sum(), "value") if found.columns.is_exact else "values"
+        line = (
+            f"the fit has cut {values} at {found.basis.limit} scales from the centre, in {_most(found, cut)}"
+        )
+        mostly = f"; there is no odds ratio for {_columns(found, lost)}, as most unusual values were cut"
+        yield line + mostly * bool(lost.any())
+
+
+def _ridge(found: Defences) -> Iterator[str]:
+    known = (t for t in found.terms() if not np.isnan(t.shrinkage))
+    shares = {t.feature: t.shrinkage for t in known if t.modality and not t.withheld}
+    if found.config.has_descent and found.own is None and found.basis.is_penalised:
+        yield "the ridge shrinks the odds ratios towards 1; by how much is not known here"
+    if found.is_noisy or max(shares.values(), default=0) < SLIGHT:
+        return
+    low, high = f"{min(shares.values()):.0%}", f"{max(shares.values()):.0%}"
+    span = high if low == high else f"{low} to {high}"
+    off = int((~found.findings.used).sum())
+    yield (
+        f"the ridge shrinks the odds ratios towards 1: it is {span} of their precision (`shrinkage`), most "
+        f"for {max(shares, key=shares.__getitem__)!r}"
+        + f", and it switches {_count(off, 'column')} off" * bool(off)
+        + f"; for inference, fit with ridge = 0{' and open updates' * found.is_hidden}"
+    )
+
+
+def _column(found: Defences, j: int) -> str:
+    """Return a column's name, with its modality if another one has the same."""
+    column = found.basis.columns[j]
+    is_ambiguous = sum(other.label == column.label for other in found.basis.columns) > 1
+    return repr(f"{column.modality}: {column.label}" if is_ambiguous else column.label)
+
+
+def _columns(found: Defences, chosen: Flags) -> str:
+    return _few(_column(found, j) for j in np.flatnonzero(chosen).tolist())
+
+
+def _most(found: Defences, counts: Counts) -> str:
+    """Return the columns that have a count, the largest first."""
+    return _few(_column(found, j) for j in np.argsort(-counts, kind="stable")[: np.count_nonzero(counts)])
+
+
+def _members(members: Iterable[MemberCases], name: Name) -> str:
+    return _few(name(member.node) for member in members)
+
+
+def _few(items: Iterable[str], between: str = ", ", most: int = NAMED) -> str:
+    said = [*items]
+    return between.join(said[:most]) + f"{between}and {len(said) - most} more" * (len(said) > most)
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'s' * int(number != 1)}"
+
+
+def _cases(members: Iterable[MemberCases]) -> int:
+    return sum(member.cases or 0 for member in members)
+
+
+def _rate(members: Sequence[MemberCases]) -> str:
+    return f"{sum(member.events or 0 for member in members) / max(1, _cases(members)):.1%}"

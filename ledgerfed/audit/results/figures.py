@@ -1,0 +1,166 @@
+"""The figures of a risk federation, from its public documents; dashboard, API and audit report show these."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from math import sqrt
+from typing import Any, Final
+
+from ledgerfed.audit.results.defence_notes import member_rows, notes_on
+from ledgerfed.audit.results.defences import Defences
+from ledgerfed.audit.results.odds_ratios import OddsRatio, odds_ratios
+from ledgerfed.audit.results.reported import LEVEL, PooledValidation, pooled_validation
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.manifest import Manifest, Reason
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit, Summary, read_summary
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+
+ROUNDS: Final = 30
+"""So many of the newest rounds show the convergence."""
+SELF_REPORTED: Final = (
+    "Validation figures are self-reported by the admitted members, binned, held out by unit, and about the "
+    "round's base model with each member's own intercept and local model blended in."
+)
+UNREPORTED: Final = (
+    "Updates are hidden, and carry no validation figures: those would tell of the member's cases. A "
+    "member can measure the model on its own cases."
+)
+NOISY: Final = (
+    "Under differential privacy, odds ratios are shrunk and noisy, and their intervals only rough. Cases and "
+    "events are not counted."
+)
+NO_DEVICE: Final = (
+    "A risk is a statistical estimate, not a diagnosis. ledgerfed is no certified medical device."
+)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RiskRound:
+    """A certified round, the `summaries` of its admitted updates by registry index, and who was `refused`.
+
+    Updates that are `hidden` have no summaries.
+    """
+
+    number: int
+    fit: Fit
+    summaries: Mapping[int, Summary]
+    refused: tuple[int, ...] = ()
+    hidden: bool = False
+
+    @property
+    def is_by_descent(self) -> bool:
+        """Whether the round ended a fit by descent, which measures no `step` and publishes no precision."""
+        return self.fit.information is not None
+
+    @property
+    def step(self) -> float:
+        """The root mean square of the coefficients' moves, in standard errors."""
+        return sqrt(self.fit.step / ONE)
+
+    @property
+    def validation(self) -> PooledValidation | None:
+        """What the members report of the round's base model."""
+        return pooled_validation(self.summaries, self.fit.design_effect)
+
+    def document(self) -> dict[str, Any]:
+        """Return the round's line of the convergence in JSON; log losses are None without reports."""
+        said, fit = self.validation, self.fit
+        return {
+            "round": self.number,
+            "step": self.step,
+            "converged": fit.converged,
+            "cases": fit.cases,
+            "events": fit.events,
+            "log_loss": said and said.log_loss,
+            "local_log_loss": said and said.local_log_loss,
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class ModalityUse:
+    """A modality, the number of its columns, and the admitted members of a round that have or lack it."""
+
+    encoding: Encoding
+    columns: int
+    having: tuple[int, ...]
+    lacking: tuple[int, ...]
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        members = {"having": [*self.having], "lacking": [*self.lacking]}
+        return {**self.encoding.document(), "columns": self.columns, **members}
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RiskFigures:
+    """A risk model: its `terms` with 95 % intervals, and the `rounds` that led to it, oldest first.
+
+    `basis` is the one in force. A model that `is_noisy` was fitted under differential privacy. `defences`
+    are what was done to it.
+    """
+
+    basis: RiskBasis
+    terms: tuple[OddsRatio, ...]
+    rounds: tuple[RiskRound, ...]
+    is_noisy: bool = False
+    defences: Defences | None = None
+
+    @classmethod
+    def after(cls, defences: Defences, rounds: Sequence[RiskRound]) -> RiskFigures:
+        """Return the figures of the model that the last of the rounds left, with what was done to it."""
+        return cls(defences.basis, tuple(defences.terms(LEVEL)), tuple(rounds), defences.is_noisy, defences)
+
+    @classmethod
+    def of(
+        cls, basis: RiskBasis, model: GlobalModel, rounds: Sequence[RiskRound], *, is_noisy: bool = False
+    ) -> RiskFigures:
+        """Return the figures of the `model` that the last of the rounds left, without `defences`."""
+        return cls(basis, tuple(odds_ratios(basis, model, rounds[-1].fit, LEVEL)), tuple(rounds), is_noisy)
+
+    def document(self) -> dict[str, Any]:
+        """Return all figures as one JSON object."""
+        last = self.rounds[-1]
+        return {
+            "outcome": self.basis.outcome,
+            "horizon": self.basis.horizon,
+            "round": last.number,
+            "coefficients": [term.document() for term in self.terms],
+            "defences": notes_on(self.defences) if self.defences else [],
+            "members": member_rows(self.defences) if self.defences else [],
+            "validation": None if (said := last.validation) is None else asdict(said),
+            "convergence": [one.document() for one in self.rounds],
+            "modalities": [use.document() for use in modality_use(self.basis, last.summaries)],
+            "notes": [UNREPORTED if last.hidden else SELF_REPORTED, *[NOISY] * self.is_noisy, NO_DEVICE],
+        }
+
+
+def risk_round(manifest: Manifest, evidence: RoundEvidence, payload: Callable[[bytes], bytes]) -> RiskRound:
+    """Return a round; `payload` returns one by its hash. InvalidValueError: the round is of another task."""
+    if manifest.fit is None:
+        raise InvalidValueError(f"round {manifest.round} has no fit, so it is no round of a risk federation")
+    admitted = {verdict.index for verdict in manifest.verdicts if verdict.admitted}
+    summaries = {
+        opening.index: read_summary(payload(opening.update_hash))[0]
+        for opening in evidence.openings
+        if opening.index in admitted and manifest.sums is None
+    }
+    refused = (v.index for v in manifest.verdicts if v.reason not in (Reason.ADMITTED, Reason.ABSENT))
+    return RiskRound(manifest.round, manifest.fit, summaries, tuple(refused), manifest.sums is not None)
+
+
+def modality_use(basis: RiskBasis, summaries: Mapping[int, Summary]) -> list[ModalityUse]:
+    """Return the modalities in the order of the basis."""
+    return [
+        ModalityUse(
+            encoding,
+            sum(column.modality == encoding.name for column in basis.columns),
+            tuple(node for node, said in summaries.items() if place not in said.absent),
+            tuple(node for node, said in summaries.items() if place in said.absent),
+        )
+        for place, encoding in enumerate(basis.encodings)
+    ]

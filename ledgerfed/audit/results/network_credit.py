@@ -1,0 +1,118 @@
+"""Says which admitted updates of a network earned no reputation, and whose claims counted for less.
+
+It reads the verdicts' measures; those of a federation without `step_memory` give no sentence.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.limits import some_of
+from ledgerfed.membership.size_notes import MemberSize, giants_in_words
+from ledgerfed.protocol.manifest import Manifest, Verdict
+
+NOTHING_NEW: Final = "nothing new that other updates confirm"
+INCREDIBLE: Final = "a claim of examples that is not credible"
+LOST: Final = {NOTHING_NEW: "no weight and no reputation", INCREDIBLE: "no reputation"}
+AS_UNLIKE: Final = (
+    "in spite of gate V7 or V8, as a member with unlike data; one with wrong labels can look the same"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Claim:
+    """An admitted update has `claimed` so many examples, and so many have `counted`.
+
+    `size` is its author's agreed size, or 0.
+    """
+
+    claimed: int
+    counted: int
+    size: int
+
+    @classmethod
+    def of(cls, verdict: Verdict) -> Claim | None:
+        """Return the claim in a verdict; None unless it was admitted under rules that say what counted."""
+        measures = dict(verdict.measures)
+        if not verdict.admitted or not {"counted", "size"} <= measures.keys():
+            return None
+        return cls(measures["samples"], measures["counted"], measures["size"])
+
+    @property
+    def is_short(self) -> bool:
+        """Whether it has counted for less than it says."""
+        return self.counted < self.claimed
+
+    @property
+    def needs_agreement(self) -> bool:
+        """Whether it is short, and a larger agreed size could mend that."""
+        return self.is_short and self.size < self.claimed
+
+    def __str__(self) -> str:
+        said = f"{self.counted:,} of {self.claimed:,} examples counted"
+        if not self.size:
+            return f"{said}, as it has no agreed size"
+        if self.counted == self.size:
+            return f"{said}, its agreed size"
+        return f"{said}, as its agreed size of {self.size:,} counts in full only with good scores"
+
+
+def earned_nothing(verdict: Verdict) -> bool:
+    """Return whether an update was admitted, and earned no reputation."""
+    return why_unearned(verdict) is not None
+
+
+def why_unearned(verdict: Verdict) -> str | None:
+    """Return what an admitted update had that earned no reputation, NOTHING_NEW or INCREDIBLE; else None."""
+    measures = dict(verdict.measures) if verdict.admitted else {}
+    if measures.get("new") == 0:
+        return NOTHING_NEW
+    return INCREDIBLE if measures.get("credible") == 0 else None
+
+
+def was_excused(verdict: Verdict) -> bool:
+    """Return whether an update was admitted although V7 or V8 would reject it (`consensus.vector.unlike`)."""
+    return verdict.admitted and dict(verdict.measures).get("unlike") == 1
+
+
+def credit_of(verdict: Verdict) -> dict[str, int]:
+    """Return whether an update has `earned` reputation, and its examples as `claimed` and `counted`."""
+    claim = Claim.of(verdict) or Claim(0, 0, 0)
+    earned = verdict.admitted and not earned_nothing(verdict)
+    return {"earned": earned, "claimed": claim.claimed, "counted": claim.counted}
+
+
+def last_claims(manifests: Sequence[Manifest]) -> dict[int, Claim]:
+    """Return the claim of each member's newest admitted update, by ascending registry index."""
+    found = {v.index: claim for one in manifests for v in one.verdicts if (claim := Claim.of(v)) is not None}
+    return dict(sorted(found.items()))
+
+
+def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], remedy: str) -> Iterator[str]:
+    """Yield who earned nothing or was excused, whose claims were short, and the giants.
+
+    `remedy` says how members agree to a size.
+    """
+    verdicts = [verdict for manifest in manifests for verdict in manifest.verdicts]
+    for why, lost in LOST.items():
+        if unearned := Counter(v.index for v in verdicts if why_unearned(v) == why):
+            said = some_of([f"{name(index)} ({count})" for index, count in unearned.most_common()])
+            yield f"updates with {why} earned {lost}, in so many rounds: {said}"
+    if excused := Counter(v.index for v in verdicts if was_excused(v)):
+        said = some_of([f"{name(index)} ({count})" for index, count in excused.most_common()])
+        yield f"in so many rounds, {said} passed {AS_UNLIKE}"
+    claims = ((v.index, Claim.of(v)) for v in verdicts)
+    short = [(index, claim) for index, claim in claims if claim is not None and claim.is_short]
+    if newest := dict(short):
+        rounds = Counter(index for index, _ in short).most_common()
+        said = some_of([f"{name(index)} ({count}; last {newest[index]})" for index, count in rounds])
+        mended = f"; if a claim is true, {remedy}" * any(one.needs_agreement for one in newest.values())
+        yield f"claims counted for less than they say, in so many rounds: {said}{mended}"
+    yield from giants_in_words(
+        [MemberSize(name(i), c.size, c.claimed) for i, c in last_claims(manifests).items()]
+    )

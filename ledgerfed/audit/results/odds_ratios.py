@@ -1,0 +1,152 @@
+"""Odds ratios of a certified risk model, with Wald confidence intervals from its precision.
+
+A model that was fitted by descent has no precision. Its intervals need one member's rows
+(`risk.model.own_information`), and are NaN without them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass
+from math import exp, isnan, nan, sqrt
+from statistics import NormalDist
+from typing import Any, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.score import ONE
+
+SWITCHED_OFF: Final = 1e7
+"""The penalty of a group of columns that held-out members do not support."""
+MEAN_DEVIATION: Final = 0.8
+"""What is subtracted from the size of a deviation, so that a missing value, 0, stands for a usual one."""
+NO_INTERVALS: Final = (
+    "the odds ratios have no confidence intervals here: this fit publishes no information matrix, since that "
+    "would show patients; `ledgerfed model` estimates them on a member's machine, from its own cases"
+)
+OWN_INTERVALS: Final = (
+    "this fit publishes no information matrix, so intervals and `shrinkage` are estimated from one member's "
+    "cases, and are missing for a column that too few of those inform; they are approximate, and to test an "
+    "effect, use `glm` of the task `statistics`"
+)
+_LARGEST_EXPONENT: Final = 700.0
+_NONE: Final[Mapping[int, str]] = {}
+
+
+@dataclass(frozen=True, slots=True)
+class OddsRatio:
+    """One term of a risk model; an intercept has no `modality`.
+
+    `coefficient` and `std_error` are log odds for one unit of the feature as members record it, or of its
+    logarithm. `odds_ratio` and its interval from `lower` to `upper` are for a change by `per` such units:
+    the shared scale, or 1 for a flag. The interval is widened by the fit's design effect. `shrinkage` is
+    the share of the coefficient's precision that is the ridge. Where an odds ratio would mislead, `withheld`
+    says why, and it, its interval and `std_error` are NaN; the model still predicts with `coefficient`.
+    If only the precision is unknown, `odds_ratio` stays, and interval, `std_error` and `shrinkage` are NaN.
+    """
+
+    modality: str
+    feature: str
+    coefficient: float
+    std_error: float
+    per: float
+    odds_ratio: float
+    lower: float
+    upper: float
+    shrinkage: float = 0.0
+    withheld: str = ""
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object, with None for NaN."""
+        return {k: None if isinstance(v, float) and isnan(v) else v for k, v in asdict(self).items()}
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class OwnCovariance:
+    """The coefficients' covariance `matrix` [d, d] by one member's cases, which tell of the `known` [d]."""
+
+    matrix: npt.NDArray[np.float64]
+    known: npt.NDArray[np.bool_]
+
+
+def normal_quantile(level: float) -> float:
+    """Return the half width of a two-sided interval in standard errors; InvalidValueError: no percentage."""
+    if isinstance(level, bool) or not isinstance(level, int | float) or not 1 <= level < 100:
+        raise InvalidValueError(f"a level is a percentage such as 95, got {level!r}")
+    return NormalDist().inv_cdf(0.5 + level / 200)
+
+
+def odds_ratios(
+    basis: RiskBasis,
+    model: GlobalModel,
+    fit: Fit,
+    level: float = 95,
+    withheld: Mapping[int, str] = _NONE,
+    own: OwnCovariance | None = None,
+) -> list[OddsRatio]:
+    """Return the model's terms in the order of its columns, without those that are switched off.
+
+    The last is the intercept: the log odds where every feature, or its logarithm, is zero. Under a ridge,
+    estimates are shrunk, and an interval is that of the Gaussian posterior. `withheld` has the reason for
+    each term that gets no odds ratio, by its position (`audit.results.estimable`). `own` stands in for the
+    precision of a model that has none.
+    """
+    width = normal_quantile(level) * sqrt(fit.design_effect / ONE)
+    covariance, known = _covariance(model, fit, own)
+    natural = _to_natural_units(basis)
+    coefficients = natural @ np.ldexp(model.theta.values, -model.theta.scale)
+    errors = np.sqrt(abs(np.einsum("ij,ij->i", natural @ covariance, natural)))
+    errors[~known] = nan
+    named = [(c.modality, c.label, _per(c), fit.ridge[c.group] / ONE) for c in basis.columns]
+    named += [("", name, 1.0, 0.0) for name in basis.intercept_names]
+    terms = []
+    for j, (modality, label, per, ridge) in enumerate(named):
+        b, se, why = float(coefficients[j]), float(errors[j]), withheld.get(j, "")
+        figures = (nan, per, nan, nan, nan) if why else (se, per, *_ratios(per * b, per * width * se))
+        if ridge < SWITCHED_OFF:
+            share = min(1.0, ridge * abs(float(covariance[j, j]))) if known[j] else nan
+            terms.append(OddsRatio(modality, label, b, *figures, share, why))
+    return terms
+
+
+def precision_of(model: GlobalModel) -> npt.NDArray[np.float64]:
+    """Return a model's precision [d, d]."""
+    upper = np.zeros((model.width, model.width))
+    upper[np.triu_indices(model.width)] = np.ldexp(model.precision.values, -model.precision.scale)
+    return upper + np.triu(upper, 1).T
+
+
+def _covariance(
+    model: GlobalModel, fit: Fit, own: OwnCovariance | None
+) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.bool_]]:
+    """Return the covariance [d, d], and the coefficients [d] of which it is known."""
+    if fit.information is None:
+        return np.asarray(np.linalg.inv(precision_of(model))), np.ones(model.width, np.bool_)
+    if own is None:
+        return np.zeros((model.width, model.width)), np.zeros(model.width, np.bool_)
+    return own.matrix, own.known
+
+
+def _per(column: Column) -> float:
+    return 1.0 if column.flag else float(column.scale)
+
+
+def _ratios(log_odds: float, half_width: float) -> tuple[float, float, float]:
+    exponents = (log_odds, log_odds - half_width, log_odds + half_width)
+    ratio, lower, upper = (exp(min(exponent, _LARGEST_EXPONENT)) for exponent in exponents)
+    return ratio, lower, upper
+
+
+def _to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:
+    """Return the matrix [d, d] that turns coefficients in shared units into those of recorded values."""
+    matrix = np.eye(basis.width)
+    for j, column in enumerate(basis.columns):
+        scale = float(column.scale)
+        matrix[j, j] = 1 / scale
+        matrix[-1, j] = -float(column.centre) / scale if column.shape is Shape.LINEAR else -MEAN_DEVIATION
+    return matrix

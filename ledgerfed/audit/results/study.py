@@ -1,0 +1,153 @@
+"""A study's certified tables, as the command line, Python, the API and the audit report all show them.
+
+Rules:
+- every figure follows from the certified table and the plan alone, so a node and a bundle show the same;
+- an analysis has rows only if its result stands; if it failed, it has one line with value and remedy;
+- all of it is exact, and for members. What is meant for others passes `study_release.released`;
+- names stay as users gave them. Whoever prints them makes them safe (`display.text`).
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from ledgerfed.audit.results import study_curves, study_describe, study_fits
+from ledgerfed.audit.results.study_curves import LogRank
+from ledgerfed.audit.results.study_words import Row, problem_of
+from ledgerfed.audit.results.value import RUNNING
+from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, read_plan
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.totals import progress_of
+
+NEAR: Final = 7
+"""Two analyses whose rows differ by 1 to so many get a note."""
+
+
+@dataclass(frozen=True, slots=True)
+class Shown:
+    """The result of one `analysis`: `rows` under a `header`, with None where there is no figure.
+
+    `notes` tell of rows left out, merged cells, binning and large pulls. `problem` is the line of a failed
+    status. `table` is the certified one, unless the result `is_released`. `pulls` are those of the members in
+    a fit, by name and as far as they are known here; if all are, `unexplained` is their total. `neighbours`
+    are the analyses with nearly the same number of rows.
+    """
+
+    name: str
+    kind: str
+    status: str
+    header: tuple[str, ...]
+    rows: tuple[Row, ...]
+    notes: tuple[str, ...]
+    problem: str | None
+    table: Mapping[str, Any]
+    title: str = ""
+    analysis: Analysis | None = None
+    logrank: LogRank | None = None
+    pulls: Mapping[str, int] = field(default_factory=dict)
+    unexplained: float | None = None
+    plan: AnalysisPlan | None = None
+    neighbours: tuple[str, ...] = ()
+    is_released: bool = False
+
+    @property
+    def rows_used(self) -> int | None:
+        """How many of the members' rows are behind the result; None while that is not known."""
+        return self.table.get("rows")
+
+    @property
+    def left_out(self) -> int | None:
+        """How many rows were left out as incomplete; None while that is not known."""
+        return self.table.get("left_out")
+
+    def records(self) -> list[dict[str, Any]]:
+        """Return each row by the names of the header."""
+        return [dict(zip(self.header, row, strict=True)) for row in self.rows]
+
+
+def shown_tables(config: FederationConfig, model: GlobalModel, names: Mapping[int, str]) -> tuple[Shown, ...]:
+    """Return every analysis of the plan, as far as `model` has it; `names` are by registry index.
+
+    Raises:
+        InvalidValueError: the configuration has no analysis plan, or the model no totals.
+    """
+    plan = read_plan(config.basis)
+    tables = progress_of(model).tables or [{"status": RUNNING}] * len(plan.analyses)
+    found = [shown_table(one, table, plan, names) for one, table in zip(plan.analyses, tables, strict=True)]
+    if plan.has_flags:
+        return tuple(found)
+    used = {one.name: one.table["rows"] for one in found if one.rows}
+    return tuple(with_neighbours(one, used) for one in found)
+
+
+def with_neighbours(shown: Shown, rows_used: Mapping[str, int]) -> Shown:
+    """Return a result with a note on the analyses, by name, whose rows are 1 to NEAR more or fewer."""
+    own = shown.table["rows"] if shown.rows else None
+    near = tuple(name for name, rows in rows_used.items() if own is not None and 0 < abs(rows - own) <= NEAR)
+    return replace(shown, neighbours=near, notes=(*shown.notes, *on_neighbours(near))) if near else shown
+
+
+def on_neighbours(names: Sequence[str]) -> Iterator[str]:
+    """Yield the note on analyses with nearly the same number of rows, if there are any."""
+    if names:
+        yield (
+            f"its rows are 1 to {NEAR} more or fewer than those of {', '.join(map(repr, names))}. The "
+            "difference of the results can show these patients; publish only one, or give both the same rows"
+        )
+
+
+def shown_table(
+    analysis: Analysis, table: Mapping[str, Any], plan: AnalysisPlan, names: Mapping[int, str]
+) -> Shown:
+    """Return the certified table of one analysis of the plan."""
+    title, header = _heading(analysis)
+    empty = Shown(
+        name=analysis.name,
+        kind=analysis.kind,
+        status=table["status"],
+        header=header,
+        rows=(),
+        notes=(),
+        problem=None if table["status"] == RUNNING else problem_of(analysis, table, plan),
+        table=table,
+        title=title,
+        analysis=analysis,
+        plan=plan,
+    )
+    if empty.status == RUNNING or empty.problem is not None:
+        return empty
+    if isinstance(analysis, Describe):
+        rows = tuple(study_describe.rows(analysis, table, plan))
+        return replace(empty, rows=rows, notes=tuple(study_describe.notes(analysis, table, plan)))
+    if isinstance(analysis, Curves):
+        return replace(
+            empty,
+            rows=tuple(study_curves.rows(analysis, table, plan)),
+            notes=tuple(study_curves.notes(analysis, table, plan)),
+            logrank=study_curves.log_rank(table),
+        )
+    fit = replace(empty, rows=tuple(study_fits.rows(analysis, table)), notes=tuple(study_fits.notes(table)))
+    if not plan.has_flags:
+        return fit
+    pulls, rest = study_fits.pulls(table, names), float(table["unexplained"])
+    notes = (*fit.notes, *study_fits.on_proved_pulls(pulls, rest))
+    return replace(fit, notes=notes, pulls=pulls, unexplained=rest)
+
+
+def _heading(analysis: Analysis) -> tuple[str, tuple[str, ...]]:
+    """Return an analysis in words, and the header of its rows."""
+    if isinstance(analysis, Describe):
+        return f"Table 1{_by(analysis.by)}", study_describe.HEADER
+    if isinstance(analysis, Curves):
+        title = f"Kaplan-Meier estimate of {analysis.time} until {analysis.event}{_by(analysis.by)}"
+        return title, study_curves.HEADER
+    return study_fits.title(analysis), study_fits.HEADER
+
+
+def _by(column: str | None) -> str:
+    return "" if column is None else f" by {column}"

@@ -1,0 +1,48 @@
+"""Tables of results as CSV, in which users' text stays text (`display.text`).
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Sequence
+from itertools import count
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.display.text import in_cell
+
+if TYPE_CHECKING:
+    from ledgerfed.audit.results.study import Shown
+    from ledgerfed.audit.results.value import Table
+
+_LONGEST: Final = 60
+"""Letters of a file's name; at four bytes each, every file system takes them."""
+_DEVICES: Final = {"con", "prn", "aux", "nul", *(f"{port}{k}" for port in ("com", "lpt") for k in range(10))}
+"""Names that Windows keeps for devices, whatever ending follows."""
+
+
+def csv_of(shown: Table | Shown) -> str:
+    """Return header and rows as RFC 4180 has them, with all digits; a cell without a figure is empty."""
+    text = io.StringIO(newline="")
+    csv.writer(text).writerows(
+        [in_cell(cell) if isinstance(cell, str) else cell for cell in row]
+        for row in (shown.header, *shown.rows)
+    )
+    return text.getvalue()
+
+
+def file_stems(names: Sequence[str]) -> list[str]:
+    """Return for each table a name that is safe as a file, in a URL's path and as an anchor.
+
+    A plain name stays. The stems differ in more than case, and none is the name of another table.
+    """
+    stems: list[str] = []
+    for name in names:
+        plain = re.sub(r"[^\w-]+", "-", name)[:_LONGEST].strip("-") or "analysis"
+        taken = _DEVICES | {stem.casefold() for stem in stems}
+        tried = (plain if k == 1 else f"{plain}-{k}" for k in count(1))
+        stems.append(next(s for s in tried if s.casefold() not in taken and (s == name or s not in names)))
+    return stems

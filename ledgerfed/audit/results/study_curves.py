@@ -1,0 +1,93 @@
+"""Kaplan-Meier curves as rows, with log-log intervals from Greenwood's sum, and the log-rank test.
+
+A row is a group in a time bin: `time` is the bin's end, `at_risk` counts at its start, and `survival` is that
+at its end. In a plan with flags, each group has its own bins.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from itertools import zip_longest
+from math import erfc, exp, lgamma, log, sqrt
+from typing import Final
+
+from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure, group_names, rows_left_out
+from ledgerfed.display.numbers import readable
+from ledgerfed.protocol.analysis_plan import AnalysisPlan, Curves
+
+HEADER: Final = ("group", "time", "at_risk", "events", "censored", "survival", "lower", "upper")
+
+
+@dataclass(frozen=True, slots=True)
+class LogRank:
+    """The log-rank test on binned times: a chi-square `statistic` with `df` degrees of freedom."""
+
+    statistic: float
+    df: int
+    pvalue: float
+
+
+def rows(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
+    """Yield every bin of every group; where a curve has ended, only its counts."""
+    for place, group in enumerate(group_names(analysis.by, plan)):
+        ends = map(float, table["edges"][place][1:])
+        columns = (table[key][place] for key in ("at_risk", "events", "censored", "survival", "greenwood"))
+        for end, *counts, survival, greenwood in zip_longest(ends, *columns):
+            yield group, end, *counts, figure(survival), *interval_of(figure(survival), figure(greenwood))
+
+
+def notes(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    """Yield what was left out and merged, and where curves end early."""
+    needed = [analysis.time, analysis.event, *filter(None, [analysis.by])]
+    yield from rows_left_out(table, f"{', '.join(needed[:-1])} or {needed[-1]}")
+    bins, planned = [len(edges) - 1 for edges in table["edges"]], len(analysis.edges) - 1
+    counted = f"{min(bins)} to {max(bins)}" if min(bins) < max(bins) else f"{bins[0]}"
+    counted += f" bin{'s' * (max(bins) != 1)}{' for each group' * (len(bins) > 1)}"
+    merged = f", merged from {planned} so that each has {plan.min_cell} events or more"
+    yield f"times are in {counted}{merged * (min(bins) < planned)}; survival is estimated at their ends"
+    has_test = table["chi2"] is not None
+    for place, survival in enumerate(table["survival"]):
+        group, edges = plan.group_name(analysis.by, place), [*map(float, table["edges"][place])]
+        of_group = f" of {group}" * bool(group)
+        if len(survival) < bins[place] and table["at_risk"][place][len(survival)]:
+            yield (
+                f"the curve{of_group} ends at {readable(edges[len(survival)])}: in the next bin, the "
+                "unknown order of events and censoring would matter; give other times"
+            )
+        if beyond := table["beyond"][place]:
+            yield (
+                f"after {readable(edges[-1])}, with {beyond:,}{of_group} still at risk, no bin is shown to "
+                f"have enough events: any are left out of the table{' and the log-rank test' * has_test}"
+            )
+    if has_test and (common := len(table["common"]) - 1) < max(bins):
+        yield f"the log-rank test compares the groups in {common} common bin{'s' * (common != 1)}"
+    if not has_test and table["survival"][1:]:
+        yield "there is no log-rank test, because a group is never at risk of an event beside the others"
+
+
+def log_rank(table: Table) -> LogRank | None:
+    """Return the test that all curves are equal; None if there is one, or they cannot be compared."""
+    if (statistic := figure(table["chi2"])) is None:
+        return None
+    df = len(table["at_risk"]) - 1
+    return LogRank(statistic, df, chi_square_tail(statistic, df))
+
+
+def chi_square_tail(statistic: float, df: int) -> float:
+    """Return the probability of a larger value, by Q(a + 1, x) = Q(a, x) + x^a e^-x / Gamma(a + 1)."""
+    if (half := statistic / 2) <= 0:
+        return 1.0
+    shapes = (twice / 2 for twice in range(df % 2, df, 2))
+    terms = (exp(shape * log(half) - half - lgamma(shape + 1)) for shape in shapes)
+    return min(1.0, erfc(sqrt(half)) * (df % 2) + sum(terms))
+
+
+def interval_of(survival: float | None, greenwood: float | None) -> tuple[float | None, float | None]:
+    """Return the 95 % interval of log(-log survival), transformed back; a survival of 0 or 1 has none."""
+    if survival is None or greenwood is None or not 0 < survival < 1:
+        return None, None
+    spread = exp(Z_95 * sqrt(greenwood) / -log(survival))
+    return survival**spread, survival ** (1 / spread)

@@ -1,0 +1,91 @@
+"""A regression as rows: coefficients with Wald tests and 95 % intervals, their ratios, and large pulls.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from math import erfc, exp, sqrt
+from typing import Final
+
+from ledgerfed.audit.results.study_words import ROUGH, Z_95, Row, Table, rows_left_out
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
+from ledgerfed.protocol.payload import row_start
+
+HEADER: Final = ("term", "coef", "se", "z", "p", "lower", "upper", "ratio", "ratio_lower", "ratio_upper")
+RATIOS: Final = {BINOMIAL: "odds ratio", POISSON: "rate ratio", COX: "hazard ratio"}
+"""What the exponential of a coefficient is; a linear model has none."""
+LARGE_PULL: Final = 2
+LARGE_REST: Final = 0.25
+"""Bounds on a pull, and totals of all pulls, get a note above so many standard errors."""
+_MODELS: Final = {GAUSSIAN: "Linear", BINOMIAL: "Logistic", POISSON: "Poisson", COX: "Cox"}
+_LARGEST_EXPONENT: Final = 700.0
+
+
+def title(fit: Regression) -> str:
+    """Return a regression in words."""
+    of_cox = f", with the event {fit.event}, stratified by member" if fit.family == COX else ""
+    return f"{_MODELS[fit.family]} regression {fit.formula}{of_cox}"
+
+
+def rows(fit: Regression, table: Table) -> Iterator[Row]:
+    """Yield a row for each term; a ratio that no float holds is None."""
+    for place, (term, text) in enumerate(zip(fit.terms, table["params"], strict=True)):
+        variance = float(table["covariance"][row_start(place, len(fit.terms))])
+        coefficient, error = float(text), sqrt(max(variance, 0.0))
+        low, high = coefficient - Z_95 * error, coefficient + Z_95 * error
+        test = (z := coefficient / error, erfc(abs(z) / sqrt(2))) if error else (None, None)
+        ratios = (
+            exp(value) if fit.family in RATIOS and value < _LARGEST_EXPONENT else None
+            for value in (coefficient, low, high)
+        )
+        yield term.name, coefficient, error, *test, low, high, *ratios
+
+
+def pulls(table: Table, names: Mapping[int, str]) -> dict[str, int]:
+    """Return each member's proved bound on its pull, by name; members of one name get their index, too."""
+    bounds = {node: bound for node, bound in enumerate(table["pulls"]) if bound}
+    called = [names.get(node, f"member {node}") for node in bounds]
+    return {
+        name if called.count(name) == 1 else f"{name} (member {node})": bounds[node]
+        for node, name in zip(bounds, called, strict=True)
+    }
+
+
+def notes(table: Table) -> Iterator[str]:
+    """Yield what was left out, and whether the fit is rough."""
+    yield from rows_left_out(table, "a value that the model needs")
+    if table["status"] == ROUGH:
+        yield (
+            f"the sums ran out before the fit had converged, least of all for {table['about']}: estimates "
+            "may be off by a tenth of a standard error, and standard errors by several per cent"
+        )
+
+
+def large_pulls(bounds: Mapping[str, int]) -> Iterator[str]:
+    """Yield a note on the members, by name, whose own rows pull a coefficient hard."""
+    if named := _large(bounds):
+        yield (
+            f"large pulls on a coefficient, in standard errors: {named}. Such a member differs from the "
+            "others, or balances one that has answered falsely; check its data"
+        )
+
+
+def on_proved_pulls(bounds: Mapping[str, int], rest: float) -> Iterator[str]:
+    """Yield the notes of a plan with flags on the bounds that members have proved, and on their total."""
+    if named := _large(bounds):
+        yield (
+            f"large proved pulls on a coefficient, in standard errors: {named}. Such a member differs from "
+            "the others, has answered falsely, or balances one that has; check its data"
+        )
+    if rest > LARGE_REST:
+        yield (
+            f"the members' pulls add up to {rest:.2f} standard errors, and true ones to 0: a member has "
+            "answered inconsistently, and nobody can tell which; do not rely on this fit"
+        )
+
+
+def _large(bounds: Mapping[str, int]) -> str:
+    large = sorted((item for item in bounds.items() if item[1] > LARGE_PULL), key=lambda item: -item[1])
+    return ", ".join(f"{name} up to {bound:,}" for name, bound in large)

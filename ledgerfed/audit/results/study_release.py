@@ -1,0 +1,76 @@
+"""The one function that a result passes before it is meant for anybody but members and auditors.
+
+The rules are those of output checking in trusted research environments:
+- a count below `min_cell` is redacted, zero too. Any other is rounded to a multiple of `round_to`;
+- margins and percentages follow from the rounded cells;
+- a curve is computed again from its rounded cumulative counts. Its log-rank test stays exact;
+- a model has no covariance matrix and no pull. It is withheld if one of its guards or cells is small;
+- a released result holds nothing of the exact one that it does not show.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.audit.results import study_describe, study_fits
+from ledgerfed.audit.results.study import Shown, on_neighbours
+from ledgerfed.audit.results.study_release_counts import Rule, released_curves, released_table_one
+from ledgerfed.audit.results.value import RUNNING
+from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
+
+WITHHELD: Final = "withheld"
+_OF_FEW_ROWS: Final = ("too-few", "too-many-columns")
+
+
+def released(shown: Shown) -> Shown:
+    """Return an analysis for others to read; a plug-in's totals, which have no rule, stay as they are."""
+    plan = shown.plan
+    if plan is None or shown.is_released:
+        return shown
+    rule = Rule(plan.min_cell, plan.round_to or ROUND_TO)
+    bare = replace(shown, rows=(), notes=(), table={}, logrank=None, pulls={}, unexplained=None)
+    bare = replace(bare, is_released=True)
+    if shown.status in _OF_FEW_ROWS:
+        return replace(bare, problem="too few rows or events for this analysis; its members see which")
+    if shown.status == RUNNING or shown.problem is not None:
+        return bare
+    if why := _why_withheld(shown, rule):
+        return replace(bare, status=WITHHELD, problem=f"it is not released, because {why}")
+    found = _with_figures(bare, shown, plan, rule)
+    if not found.rows:
+        why = f"no group has enough rows for min_cell = {rule.min_cell}; merge groups, or add rows"
+        return replace(bare, status=WITHHELD, problem=f"it is not released, because {why}")
+    left_out = rule.count(shown.table["left_out"])
+    incomplete = [f"about {left_out:,} incomplete rows were left out"] if left_out else []
+    notes = (*incomplete, *found.notes, *on_neighbours(shown.neighbours))
+    return replace(found, table={**found.table, "left_out": left_out}, notes=notes)
+
+
+def _why_withheld(shown: Shown, rule: Rule) -> str | None:
+    if rule.count(shown.table["rows"]) is None:
+        return f"it has fewer rows than min_cell = {rule.min_cell}; add rows"
+    fit = shown.analysis
+    names = (*fit.guards, *fit.cross_table) if isinstance(fit, Regression) else ()
+    for name, rows in zip(names, shown.table.get("cells", ()), strict=False):
+        if rule.count(rows) is None:
+            return f"there are fewer {name} than min_cell = {rule.min_cell}; merge levels, or drop the term"
+    return None
+
+
+def _with_figures(bare: Shown, exact: Shown, plan: AnalysisPlan, rule: Rule) -> Shown:
+    """Return the rows, the table and the notes of an analysis's kind."""
+    analysis, complete = exact.analysis, {**exact.table, "left_out": 0}
+    if isinstance(analysis, Describe):
+        found = released_table_one(bare, exact, rule)
+        of_cells = study_describe.notes(analysis, complete, plan) if plan.has_flags else ()
+        return replace(found, notes=(*found.notes, *of_cells))
+    if isinstance(analysis, Curves):
+        return released_curves(bare, exact, rule)
+    events = exact.table["events"]
+    table = {key: exact.table[key] for key in ("sums", "matrices")}
+    table |= {"rows": rule.count(exact.table["rows"]), "events": events and rule.count(events)}
+    rounded = [f"the numbers of rows and events are rounded to {rule.round_to}"] * (rule.round_to > 1)
+    return replace(bare, rows=exact.rows, table=table, notes=(*study_fits.notes(complete), *rounded))

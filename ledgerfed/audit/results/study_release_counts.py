@@ -1,0 +1,199 @@
+"""Redacts and rounds the counts of Table 1 and of survival curves, for `study_release`.
+
+Rules:
+- if a group's size and its rounded cells leave only one value for its redacted cells, the smallest other
+  cell is redacted too;
+- a mean, an SD and quartiles need `min_cell` rows outside the fullest bin. With three bins or fewer they give
+  the counts away, so then each needs so many. They are rounded to the SD's third digit;
+- a curve's size and cumulative counts go to the middle of steps that are wider than `min_cell`, and 0 stays
+  0. It ends where fewer than `min_cell` seem to be at risk.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import accumulate, groupby
+from math import floor, log10
+from typing import Any, Final
+
+from ledgerfed.audit.results.study import Shown
+from ledgerfed.audit.results.study_curves import interval_of
+from ledgerfed.audit.results.study_words import Row
+
+Count = int | None
+"""None is redacted."""
+_FIGURES: Final = ("mean", "sd", "q25", "median", "q75")
+_DETERMINED: Final = 3
+"""A size, a mean and an SD are three equations."""
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """Counts below `min_cell` are redacted, and the others rounded to a multiple of `round_to`."""
+
+    min_cell: int
+    round_to: int
+
+    def count(self, exact: int) -> Count:
+        """Return a count as it is released; it is never rounded to below `min_cell`."""
+        if self.min_cell > 1 and exact < self.min_cell:
+            return None
+        nearest = (exact + self.round_to // 2) // self.round_to * self.round_to
+        return nearest + self.round_to if nearest < self.min_cell > 1 else nearest
+
+    def between(self, shown: int) -> tuple[int, int]:
+        """Return the least and the greatest exact count behind a released one."""
+        near = range(max(0, shown - 2 * self.round_to), shown + self.round_to)
+        found = [exact for exact in near if self.count(exact) == shown]
+        return found[0], found[-1]
+
+    @property
+    def step(self) -> int:
+        """The width to whose middle a curve's counts are rounded: 6 by default, and 1 without any control."""
+        widest = max(self.min_cell, self.round_to)
+        return 1 if widest == 1 else widest // 2 * 2 + 2
+
+    def midpoint(self, exact: int) -> int:
+        """Return the middle of a count's step."""
+        return exact and -(-exact // self.step) * self.step - self.step // 2
+
+
+def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
+    """Return Table 1 in the rows of the `exact` one."""
+    sizes = [*map(rule.count, exact.table["groups"][:-1])]
+    columns = [column for column in exact.table["columns"] if not column["withheld"]]
+    by_group = [_cells_of_group(columns, place, size, rule) for place, size in enumerate(sizes)]
+    rows: list[Row] = []
+    for at, (_, records) in enumerate(groupby(exact.records(), lambda row: row["column"])):
+        rows += _rows_of_column(columns[at], [*records], [cells[at] for cells in by_group], rule)
+    if (whole := _margin(sizes)) is None:
+        return bare
+    notes = [
+        f"counts below {rule.min_cell} are redacted, with any figure that would show one"
+        * (rule.min_cell > 1),
+        f"counts are rounded to {rule.round_to}" * (rule.round_to > 1),
+        "totals and percentages are of the counts that are shown; quartiles are estimated from histograms",
+    ]
+    table = {"rows": whole, "groups": [*sizes, whole]}
+    return replace(bare, rows=tuple(rows), table=table, notes=tuple(filter(None, notes)))
+
+
+def _cells_of_group(
+    columns: Sequence[Mapping[str, Any]], place: int, size: Count, rule: Rule
+) -> list[list[Count]]:
+    """Return for each column its levels' counts, or the one of its numbers, and then its missing values."""
+    found = []
+    for column in columns:
+        counts = [sum(column["counts"][place])] if "mean" in column else column["counts"][place]
+        found.append([*map(rule.count, [*counts, column["missing"][place]])])
+    if size is None:
+        return found
+    fewest = max([rule.between(size)[0], *(_ends(cells, rule)[0] for cells in found)])
+    for cells in found:
+        visible = [cell for cell in cells if cell is not None]
+        most = (len(cells) - len(visible)) * (rule.min_cell - 1)
+        if visible and 0 < most <= fewest - _ends(cells, rule)[1]:
+            cells[cells.index(min(visible))] = None
+    return found
+
+
+def _ends(cells: Iterable[Count], rule: Rule) -> tuple[int, int]:
+    """Return the least and the greatest sum of the cells that are not redacted."""
+    ends = [rule.between(cell) for cell in cells if cell is not None]
+    return sum(low for low, _ in ends), sum(high for _, high in ends)
+
+
+def _margin(cells: Iterable[Count]) -> Count:
+    visible = [cell for cell in cells if cell is not None]
+    return sum(visible) if visible else None
+
+
+def _rows_of_column(
+    column: Mapping[str, Any], records: Sequence[Mapping[str, Any]], groups: list[list[Count]], rule: Rule
+) -> Iterator[Row]:
+    """Yield a column's rows; `groups` has its cells, and the last of its `records` may be of all groups."""
+    are_shown = [
+        cells[0] is not None and _hides_its_counts(bins, rule)
+        for cells, bins in zip(groups, column["counts"], strict=False)
+    ]
+    are_shown.append(all(are_shown))
+    groups = [*groups, [*map(_margin, zip(*groups, strict=True))]]
+    width = len(records) // (len(groups[0]) - 1)
+    for at, row in enumerate(records):
+        cell, place = divmod(at, width)
+        *counts, missing = groups[place]
+        count, whole = counts[cell], _margin(counts)
+        percent = 100 * count / whole if count is not None and whole and "mean" not in column else None
+        figures = _rounded(row) if "mean" in column and are_shown[place] else [None] * len(_FIGURES)
+        yield row["column"], row["level"], row["group"], count, missing, percent, *figures
+
+
+def _hides_its_counts(bins: Sequence[int], rule: Rule) -> bool:
+    filled = sorted(filter(None, bins))
+    if len(filled) <= _DETERMINED and any(rule.count(rows) is None for rows in filled):
+        return False
+    return rule.count(sum(filled[:-1])) is not None
+
+
+def _rounded(row: Mapping[str, Any]) -> list[float | None]:
+    if not row["sd"]:
+        return [row[name] for name in _FIGURES]
+    return [round(row[name], 2 - floor(log10(row["sd"]))) for name in _FIGURES]
+
+
+def released_curves(bare: Shown, exact: Shown, rule: Rule) -> Shown:
+    """Return the curves of the groups that are large enough, computed from rounded counts."""
+    curves, sizes, events, small = [], [], [], []
+    for place, (group, records) in enumerate(groupby(exact.records(), lambda row: row["group"])):
+        own = [*records]
+        if rows := [*_curve(own, rule)] if rule.count(own[0]["at_risk"]) else []:
+            curves.append((exact.table["edges"][place][: len(rows) + 1], rows))
+            sizes.append(rule.midpoint(own[0]["at_risk"]))
+            events.append(rule.midpoint(sum(row["events"] for row in own)))
+        else:
+            small.append(group)
+    table = {
+        "rows": sum(sizes),
+        "events": _unless_small(sum(events), rule) or None,
+        "common": exact.table["common"],
+        "edges": [edges for edges, _ in curves],
+        "at_risk": [[row[2] for row in rows] for _, rows in curves],
+        "beyond": [None] * len(curves),
+    }
+    rounded = (
+        f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
+        f"of {rule.step}, and survival follows from these. Counts below {rule.min_cell} are redacted, and a "
+        "curve ends where fewer are at risk. The log-rank test is of the exact counts"
+    )
+    notes = [rounded] * (rule.step > 1)
+    notes += [f"too few rows for a curve, and so for a log-rank test: {', '.join(small)}"] * bool(small)
+    rows = [row for _, own_rows in curves for row in own_rows]
+    return replace(
+        bare, rows=tuple(rows), table=table, notes=tuple(notes), logrank=None if small else exact.logrank
+    )
+
+
+def _curve(records: Sequence[Mapping[str, Any]], rule: Rule) -> Iterator[Row]:
+    size, survival, greenwood = rule.midpoint(records[0]["at_risk"]), 1.0, 0.0
+    died, left = (
+        [*map(rule.midpoint, accumulate((row[key] for row in records), initial=0))]
+        for key in ("events", "censored")
+    )
+    for at, row in enumerate(records):
+        if (at_risk := size - died[at] - left[at]) < max(1, rule.min_cell):
+            return
+        events = min(at_risk, died[at + 1] - died[at])
+        survival *= 1 - events / at_risk
+        greenwood += events / (at_risk * (at_risk - events)) if survival else 0.0
+        estimate = [None] * 3 if row["survival"] is None else [survival, *interval_of(survival, greenwood)]
+        if rule.step == 1:
+            estimate = [row["survival"], row["lower"], row["upper"]]
+        counts = (_unless_small(count, rule) for count in (events, left[at + 1] - left[at]))
+        yield row["group"], row["time"], at_risk, *counts, *estimate
+
+
+def _unless_small(rounded: int, rule: Rule) -> Count:
+    return None if 0 < rounded < rule.min_cell else rounded

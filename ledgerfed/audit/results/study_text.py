@@ -1,0 +1,159 @@
+"""A study's tables as journals print them: rounded, with groups side by side and intervals in one cell.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+from typing import Any, Final
+
+from ledgerfed.audit.results.study import Shown
+from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.value import NO_FIGURE, Grid
+from ledgerfed.display.numbers import readable
+from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
+
+NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
+RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
+_TIMES: Final = 5
+"""Into how many parts the times of the numbers at risk divide a curve."""
+
+Record = Mapping[str, Any]
+
+
+def marking_of(shown: Shown) -> str:
+    """Return for whom a result is meant; empty for a plug-in's totals, which have no release."""
+    return "" if shown.plan is None else RELEASED if shown.is_released else NOT_FOR_PUBLICATION
+
+
+def count_text(count: int | None) -> str:
+    """Return a count, or the mark of a redacted one."""
+    return _number(count, ",")
+
+
+def grid_of(shown: Shown) -> Grid:
+    """Return the readable table of an analysis that has rows."""
+    if isinstance(shown.analysis, Describe):
+        return _table_one(shown)
+    if isinstance(shown.analysis, Curves):
+        return _life_table(shown, shown.analysis)
+    if isinstance(shown.analysis, Regression):
+        return _coefficients(shown, shown.analysis)
+    return Grid(shown.header, tuple(tuple(map(str, row)) for row in shown.rows))
+
+
+def basis_of(shown: Shown) -> str:
+    """Return on how many rows and events a result rests, and its log-rank test; empty for plain totals."""
+    if shown.rows_used is None:
+        return ""
+    events = shown.table.get("events")
+    events = sum(map(sum, events)) if isinstance(events, list) else events
+    has_events = events is not None and getattr(shown.analysis, "family", "") not in ("gaussian", "poisson")
+    at_least = "at least " * any(shown.table.get("beyond", ()))
+    words = (
+        "About " * shown.is_released
+        + f"{shown.rows_used:,} rows"
+        + (f", {at_least}{events:,} events." if has_events else ".")
+    )
+    if (test := shown.logrank) is None:
+        return words
+    freedom = f"{test.df} degree{'s' * (test.df != 1)} of freedom"
+    p = p_value(test.pvalue)
+    relation = f"p {p}" if p.startswith("<") else f"p = {p}"
+    return f"{words} Log-rank test on binned times: chi-square {test.statistic:.2f}, {freedom}, {relation}."
+
+
+def numbers_at_risk(shown: Shown) -> Grid:
+    """Return how many of each group are at risk at a few of the common bins' starts, spread over them."""
+    *starts, last = map(float, shown.table["common"])
+    times = sorted({starts[_nearest(starts, last * part / _TIMES)] for part in range(_TIMES + 1)})
+    lines = []
+    for place, group in enumerate(by_group(shown)):
+        counts = (*shown.table["at_risk"][place], shown.table["beyond"][place])
+        at_risk = dict(zip(map(float, shown.table["edges"][place]), counts, strict=True))
+        lines.append((group, *(count_text(at_risk.get(time)) for time in times)))
+    return Grid(("at risk after", *map(readable, times)), tuple(lines), "Numbers at risk")
+
+
+def by_group(shown: Shown) -> dict[str, list[dict[str, Any]]]:
+    """Return the rows of each curve."""
+    return {group: [*rows] for group, rows in groupby(shown.records(), lambda row: row["group"])}
+
+
+def p_value(p: float | None) -> str:
+    """Return a p-value with three decimals, or that it is smaller."""
+    return NO_FIGURE if p is None else "< 0.001" if p < 0.001 else f"{p:.3f}"
+
+
+def _nearest(values: Sequence[float], wanted: float) -> int:
+    return min(range(len(values)), key=lambda k: abs(values[k] - wanted))
+
+
+def _table_one(shown: Shown) -> Grid:
+    lines: list[tuple[str, ...]] = []
+    for column, records in groupby(shown.records(), lambda row: row["column"]):
+        levels = [[*groups] for _, groups in groupby(records, lambda row: row["level"])]
+        for groups in levels:
+            lines += _described(column, groups)
+        if any(row["missing"] for row in levels[0]):
+            lines.append((f"{column}, missing", *(count_text(row["missing"]) for row in levels[0])))
+    sizes = ("n", *map(count_text, shown.table["groups"][: len(levels[0])]))
+    return Grid(("variable", *(row["group"] for row in levels[0])), (sizes, *lines))
+
+
+def _described(column: str, groups: Sequence[Record]) -> Iterator[tuple[str, ...]]:
+    """Yield the lines of a numeric column, or the one of a level."""
+    if (level := groups[0]["level"]) is not None:
+        yield (f"{column} = {level}, n (%)", *map(_share, groups))
+        return
+    yield (f"{column}, mean (SD)", *(f"{_number(row['mean'])} ({_number(row['sd'])})" for row in groups))
+    medians = (_with_interval(row["median"], row["q25"], row["q75"]) for row in groups)
+    yield (f"{column}, median (quartiles)", *medians)
+
+
+def _share(row: Record) -> str:
+    return count_text(row["count"]) + ("" if row["percent"] is None else f" ({row['percent']:.1f})")
+
+
+def _life_table(shown: Shown, curves: Curves) -> Grid:
+    header = (curves.by or "group", curves.time, "at risk", "events", "censored", "survival (95 % CI)")
+    rows = (
+        (
+            row["group"],
+            readable(row["time"]),
+            *(count_text(row[count]) for count in ("at_risk", "events", "censored")),
+            _with_interval(row["survival"], row["lower"], row["upper"], ".3f"),
+        )
+        for row in shown.records()
+    )
+    return Grid(header, tuple(rows), "Life table")
+
+
+def _coefficients(shown: Shown, fit: Regression) -> Grid:
+    ratio = RATIOS.get(fit.family)
+    interval = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
+    rows = (
+        (
+            row["term"],
+            _with_interval(*(row[name] for name in interval)),
+            p_value(row["p"]),
+            *([_number(row["coef"])] if ratio else []),
+            _number(row["se"]),
+            _number(row["z"], "z.2f"),
+        )
+        for row in shown.records()
+    )
+    first = ("term", f"{ratio or 'coefficient'} (95 % CI)", "p")
+    return Grid((*first, *(["coefficient"] if ratio else []), "SE", "z"), tuple(rows))
+
+
+def _with_interval(value: float | None, low: float | None, high: float | None, form: str = "") -> str:
+    if value is None or low is None or high is None:
+        return _number(value, form)
+    return f"{_number(value, form)} ({_number(low, form)} to {_number(high, form)})"
+
+
+def _number(value: float | None, form: str = "") -> str:
+    return NO_FIGURE if value is None else format(value, form) if form else readable(value)

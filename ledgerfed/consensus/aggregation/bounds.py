@@ -1,0 +1,133 @@
+"""Proves with short integers that most pairs are clearly apart, so that few are compared in long ones.
+
+Rules:
+- a vector is shortened to a norm of 2^26, its direction exact to one unit in every component; so products of
+  two are exact (`aggregation.integers`), and the error of shortening is bounded;
+- a bound errs on one side only: pairs that it calls apart are apart, and exact integers decide the rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import lru_cache
+from math import isqrt
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.consensus.aggregation.integers import Integers, factor
+from ledgerfed.protocol.fixedpoint import FixedVector, dot
+
+UNIT_BITS = 26
+SHORT_BITS, HALF_BITS = 40, 20
+SLACK_BITS = 10
+LARGEST = 1 << 40
+"""Distances are bounded up to this, in Q16."""
+STRETCH_BITS = 8
+BLOCK = 1 << 21
+"""The number of products computed at once: 16 MiB."""
+
+Flags = npt.NDArray[np.bool_]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Directions:
+    """The directions of integer vectors of one length: `units` int64 [n, d] with norms of about 2^26."""
+
+    units: Integers
+
+    def chords(self, theirs: Directions) -> Iterator[Integers]:
+        """Yield for each of our directions its squared distance from all of `theirs`, int64 [m]."""
+        ends, squares = factor(theirs.units), (theirs.units * theirs.units).sum(axis=1)
+        size = max(1, BLOCK // len(squares))
+        for start in range(0, len(self.units), size):
+            ours = self.units[start : start + size]
+            for unit, products in zip(ours, ends.products(ours), strict=True):
+                yield squares + (unit * unit).sum() - 2 * products
+
+    def reach(self, numerator: int, denominator: int) -> int:
+        """Return the largest chord of two vectors within an angle, whose squared sine is the given ratio.
+
+        For angles of 90 degrees and more it is that of 90 degrees. With s the squared sine, the squared chord
+        2 - 2 sqrt(1 - s) is at most s + s^2; shortening moves each end by less than sqrt(d) + 1.
+        """
+        square = min(1 << 2 * UNIT_BITS, (numerator << 2 * UNIT_BITS) // denominator + 1)
+        chord = isqrt(square + (square * square >> 2 * UNIT_BITS) + 1) + 1
+        return (chord + 2 * (isqrt(self.units.shape[1]) + 2)) ** 2
+
+
+def directions(units: Sequence[Integers]) -> Directions:
+    """Return at least one vector's directions, each computed by `unit`."""
+    return Directions(np.stack(units))
+
+
+def unit(vector: Sequence[int]) -> Integers:
+    """Return the direction of a vector; zeros give zeros, which are about equally far from all directions."""
+    longest = max(value.bit_length() for value in vector)
+    if not longest:
+        return np.zeros(len(vector), np.int64)
+    excess = longest - SHORT_BITS
+    value = np.array([v >> excess if excess > 0 else v << -excess for v in vector], np.int64)
+    high, low = value >> HALF_BITS, value & (1 << HALF_BITS) - 1
+    square = (int((high * high).sum()) << HALF_BITS) + 2 * int((high * low).sum()) << HALF_BITS
+    norm = isqrt(square + int((low * low).sum()))
+    found: Integers = (value << 62 - SHORT_BITS) // (norm >> SHORT_BITS + UNIT_BITS - 62)
+    return found
+
+
+def least_distances(
+    rows: Sequence[Sequence[Sequence[int]]],
+    z: Sequence[Sequence[int]],
+    thetas: Sequence[FixedVector],
+    row_scale: int,
+) -> Iterator[Integers]:
+    """Yield for each R and z a lower bound of ||z - R theta||^2 / d for every theta, Q16, int64 [m].
+
+    Args:
+        rows: `rows[k][i]` is R_k[i, i:], upper triangular, at scale 2^-row_scale.
+        z: the right sides on the same grid.
+        thetas: at least one.
+        row_scale: binary scale of R and z.
+    """
+    d = len(z[0])
+    ends = [_end(theta) for theta in thetas]
+    found = factor(np.stack([end for end, _ in ends]))
+    lengths = np.array([length for _, length in ends], np.int64)
+    off = d * (2 * (isqrt(d + 1) + 1) + 2) ** 2 << SLACK_BITS
+    size = max(1, BLOCK // (d * len(thetas)))
+    for start in range(0, len(rows), size):
+        block = slice(start, start + size)
+        cut = [_shortened(R, right) for R, right in zip(rows[block], z[block], strict=True)]
+        errors = found.products(np.concatenate([matrix for matrix, _ in cut])) >> UNIT_BITS
+        squares = (errors * errors).reshape(len(cut), d, len(thetas)).sum(axis=1)
+        for square, (_, dropped) in zip(squares, cut, strict=True):
+            least = np.maximum(square - (square >> SLACK_BITS) - off, 0)
+            yield (_shifted(least, 2 * (row_scale - dropped) - 16) * lengths >> STRETCH_BITS) // d
+
+
+@lru_cache(maxsize=1 << 14)
+def _end(theta: FixedVector) -> tuple[Integers, int]:
+    """Return the direction of (theta, 1) and |(theta, 1)|^2 at 2^-STRETCH_BITS, rounded down, at most 2^20.
+
+    Cached, as later rounds that remember the update need it again.
+    """
+    end = (*theta.values, 1 << theta.scale)
+    return unit(end), min(1 << 20, dot(end, end) << STRETCH_BITS >> 2 * theta.scale)
+
+
+def _shortened(rows: Sequence[Sequence[int]], z: Sequence[int]) -> tuple[Integers, int]:
+    """Return [R, -z] with rows of a norm below 2^26, and how many bits were dropped for it."""
+    largest = max(dot(row, row) + b * b for row, b in zip(rows, z, strict=True))
+    dropped = max(0, isqrt(largest).bit_length() + 1 - UNIT_BITS)
+    matrix = np.zeros((len(z), len(z) + 1), np.int64)
+    for i, (row, b) in enumerate(zip(rows, z, strict=True)):
+        matrix[i, i:] = [value >> dropped for value in (*row, -b)]
+    return matrix, dropped
+
+
+def _shifted(values: Integers, bits: int) -> Integers:
+    """Return values * 2^-bits rounded down, at most LARGEST."""
+    left, right = min(max(-bits, 0), 62), min(max(bits, 0), 62)
+    found: Integers = np.minimum(values >> right, LARGEST >> left) << left
+    return found

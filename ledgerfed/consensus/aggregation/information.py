@@ -1,0 +1,239 @@
+"""Sums the members' updates exactly into the shared model, and measures how far apart they are.
+
+Rules:
+- R and z are at scale 2^-40 (the largest exponent of a payload), products at 2^-80, weights are Q16;
+- nothing is rounded before a sum is complete, so the order of nodes cannot change a bit;
+- distances are in the whitened metric of the update itself, ||z - R theta||^2: an error counts in the
+  directions in which the update claims precision.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import chain
+
+import numpy as np
+
+from ledgerfed.consensus.aggregation import bounds
+from ledgerfed.consensus.aggregation.bounds import unit
+from ledgerfed.consensus.aggregation.integers import Integers, factor
+from ledgerfed.consensus.aggregation.solving import back_substitute, solve_half_even
+from ledgerfed.consensus.aggregation.wide import Wide, weighted_sum
+from ledgerfed.protocol.fixedpoint import FixedVector, divide_half_even, dot, shift_half_even
+from ledgerfed.protocol.payload import EXPONENT_MAX, Update
+
+ROW_SCALE = EXPONENT_MAX
+PRODUCT_SCALE = 2 * ROW_SCALE
+WEIGHT_SCALE = 16
+GRAM_BITS = 51
+"""Inner products for the robust rules are cut to so many bits; rounded up, they still fit their 2^52."""
+SPAN = 7
+"""Rows whose exponents differ by less than this are multiplied together: a mantissa of 16 bits moved by 6 has
+22, and 1,024 products of two such sum below 2^53."""
+
+
+@dataclass(frozen=True, eq=False)
+class ExactInformation:
+    """An update in integers on the common grid; each property is computed once, when first used."""
+
+    update: Update
+    solutions: dict[tuple[int, int, int], FixedVector] = field(default_factory=dict, init=False)
+    """The results of `alone`, by weight, prior and scale."""
+
+    @property
+    def width(self) -> int:
+        """The width d of the basis."""
+        return self.update.width
+
+    @cached_property
+    def rows(self) -> tuple[tuple[int, ...], ...]:
+        """R by rows, R[i, i:] at scale 2^-40."""
+        return tuple(tuple(m << zeros for m in self.update.row(i)) for i, zeros in enumerate(self._zeros))
+
+    @cached_property
+    def z(self) -> tuple[int, ...]:
+        """z at scale 2^-40."""
+        return tuple(m << zeros for m, zeros in zip(self.update.z, self._zeros, strict=True))
+
+    @cached_property
+    def flat(self) -> tuple[int, ...]:
+        """R without the zeros below its diagonal, one row after the other."""
+        return tuple(chain.from_iterable(self.rows))
+
+    @cached_property
+    def direction(self) -> Integers:
+        """The direction of R, one row after the other."""
+        return unit(self.flat)
+
+    @cached_property
+    def turn(self) -> Integers:
+        """The direction of z, for comparisons of angles."""
+        return unit(self.z)
+
+    @cached_property
+    def trace(self) -> int:
+        """The claimed information trace(RᵀR), at scale 2^-80."""
+        return dot(self.flat, self.flat)
+
+    @cached_property
+    def energy(self) -> int:
+        """|z|^2, at scale 2^-80."""
+        return dot(self.z, self.z)
+
+    @cached_property
+    def products(self) -> Wide:
+        """[RᵀR, Rᵀz], d by d + 1, at scale 2^-80."""
+        d, parts = self.width, dict[int, Integers]()
+        for start in sorted({zeros // SPAN * SPAN for zeros in self._zeros}):
+            places = [i for i, zeros in enumerate(self._zeros) if start <= zeros < start + SPAN]
+            both = np.zeros((d + 1, len(places)), np.int64)
+            for k, i in enumerate(places):
+                both[i:, k] = (*self.update.row(i), self.update.z[i])
+                both[i:, k] <<= self._zeros[i] - start
+            parts[2 * start] = factor(both).products(both[:d])
+        return Wide.of(parts)
+
+    @cached_property
+    def gram(self) -> tuple[tuple[int, ...], ...]:
+        """RᵀR, d by d, at scale 2^-80."""
+        return tuple(map(tuple, self.products.columns(0, self.width).integers()))
+
+    @cached_property
+    def moment(self) -> tuple[int, ...]:
+        """Rᵀz, at scale 2^-80."""
+        return tuple(row[0] for row in self.products.columns(self.width, self.width + 1).integers())
+
+    @property
+    def _zeros(self) -> list[int]:
+        """The number of zero bits at the end of row i of R and of z_i on the common grid."""
+        return [ROW_SCALE - exponent for exponent in self.update.exponents]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Pooled:
+    """A weighted sum of information: `matrix` (d by d) and `moment` (d) at scale 2^-96.
+
+    The matrix includes the `prior` precision, so no eigenvalue is smaller than that.
+    """
+
+    matrix: Wide
+    moment: tuple[int, ...]
+    prior: int
+
+    @property
+    def gram(self) -> tuple[tuple[int, ...], ...]:
+        """The matrix in Python integers."""
+        return tuple(map(tuple, self.matrix.integers()))
+
+
+def pool(updates: Iterable[tuple[ExactInformation, int]], prior: int, width: int) -> Pooled:
+    """Return prior * I + sum of weight * information.
+
+    Args:
+        updates: pairs of information and its Q16 weight.
+        prior: precision of the zero model, at scale 2^-96.
+        width: d.
+    """
+    products = ((information.products, weight) for information, weight in updates)
+    total = weighted_sum(products, prior, (width, width + 1))
+    moment = tuple(row[0] for row in total.columns(width, width + 1).integers())
+    return Pooled(total.columns(0, width), moment, prior)
+
+
+def penalised(pooled: Pooled, ridge: Sequence[int]) -> Pooled:
+    """Return the sum with a Q16 ridge penalty added to each entry of its diagonal."""
+    diagonal = np.zeros((len(ridge), len(ridge)), np.int64)
+    np.fill_diagonal(diagonal, ridge)
+    penalty = Wide.of({PRODUCT_SCALE: diagonal})
+    matrix = weighted_sum(((pooled.matrix, 1), (penalty, 1)), 0, (len(ridge), len(ridge)))
+    return Pooled(matrix, pooled.moment, pooled.prior)
+
+
+def solve(pooled: Pooled, theta_scale: int) -> FixedVector:
+    """Return the coefficients of pooled information, exactly solved and rounded half to even.
+
+    Raises:
+        InvalidValueError: the information is singular, or a coefficient does not fit int64 on the grid.
+    """
+    return FixedVector(solve_half_even(pooled.matrix, pooled.moment, theta_scale, pooled.prior), theta_scale)
+
+
+def alone(information: ExactInformation, weight: int, prior: int, theta_scale: int) -> FixedVector:
+    """Return the coefficients of a single update with a Q16 weight, rounded half to even.
+
+    Cached in the update, as several steps of a decision and later rounds need the same.
+    Args:
+        prior: precision of the zero model, at scale 2^-96; with 0, these are the coefficients R^-1 z.
+    Raises:
+        InvalidValueError: a coefficient does not fit int64 on the grid.
+    """
+    found, key = information.solutions, (weight, prior, theta_scale)
+    if key not in found:
+        if prior:
+            found[key] = solve(pool([(information, weight)], prior, information.width), theta_scale)
+        else:
+            update = information.update
+            rows = [update.row(i) for i in range(update.width)]
+            found[key] = FixedVector(back_substitute(rows, update.z, theta_scale), theta_scale)
+    return found[key]
+
+
+def precision_triangle(pooled: Pooled, scale: int) -> FixedVector:
+    """Return the upper triangle of the pooled precision by rows, rounded half to even to 2^-scale."""
+    shift = PRODUCT_SCALE + WEIGHT_SCALE - scale
+    values = [
+        divide_half_even(row[b], 1 << shift) for a, row in enumerate(pooled.gram) for b in range(a, len(row))
+    ]
+    return FixedVector(tuple(values), scale)
+
+
+def distance(information: ExactInformation, theta: FixedVector) -> int:
+    """Return ||z - R theta||^2 / d in Q16: about 1.0 for the true theta, as z = R theta + unit noise."""
+    total = 0
+    for i, row in enumerate(information.rows):
+        fitted = dot(row, theta.values[i:])
+        error = (information.z[i] << theta.scale) - fitted
+        total += error * error
+    return divide_half_even(total << 16, information.width << (2 * (ROW_SCALE + theta.scale)))
+
+
+def least_distances(updates: Sequence[ExactInformation], thetas: Sequence[FixedVector]) -> Iterator[Integers]:
+    """Yield for each update a lower bound of its `distance` to every theta, int64 [m]."""
+    return bounds.least_distances([u.rows for u in updates], [u.z for u in updates], thetas, ROW_SCALE)
+
+
+def gram_about(
+    updates: Sequence[ExactInformation], caps: Sequence[int], prior: int, base: FixedVector
+) -> Integers:
+    """Return (theta_i - base)' M (theta_j - base), int64 [n, n], with M the sum of the capped information.
+
+    theta_i is the solution of update i, capped by its Q16 factor, about the `prior` at scale 2^-96.
+    """
+    pairs = list(zip(updates, caps, strict=True))
+    own = (alone(update, cap, prior, base.scale).values for update, cap in pairs)
+    beyond = [[a - b for a, b in zip(theta, base.values, strict=True)] for theta in own]
+    metric = pool(pairs, 0, len(base.values)).gram
+    turned = [[dot(row, vector) for row in metric] for vector in beyond]
+    return on_common_grid([[dot(left, right) for right in turned] for left in beyond])
+
+
+def on_common_grid(gram: Sequence[Sequence[int]]) -> Integers:
+    """Return the entries shifted right, half to even, until all fit the robust rules: int64 [n, n]."""
+    largest = max(abs(value) for row in gram for value in row)
+    shift = max(0, largest.bit_length() - GRAM_BITS)
+    return np.array([[shift_half_even(value, shift) for value in row] for row in gram], np.int64)
+
+
+def aligned(left: ExactInformation, right: ExactInformation, bits: int) -> bool:
+    """Return whether the squared cosine of two R exceeds 1 - 2^-bits, as for scaled copies."""
+    product = dot(left.flat, right.flat)
+    if product <= 0:
+        return False
+    return (product * product) << bits > ((1 << bits) - 1) * left.trace * right.trace
+
+
+def ratio_cap(value: int, cap: int, reference: int) -> int:
+    """Return the Q16 factor min(1, cap * reference / value) for a Q16 `cap`; ONE when the value is zero."""
+    return min(1 << 16, cap * reference // value) if value else 1 << 16

@@ -1,0 +1,47 @@
+"""Weighs updates by a robust rule, by its name, from their Gram matrix."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+import numpy as np
+
+from ledgerfed.consensus.aggregation.integers import Integers
+from ledgerfed.consensus.aggregation.rules.clipping import centered_clipping
+from ledgerfed.consensus.aggregation.rules.covariance_filter import covariance_filter
+from ledgerfed.consensus.aggregation.rules.diameter import minimum_diameter
+from ledgerfed.consensus.aggregation.rules.distances import mixed_gram
+from ledgerfed.consensus.aggregation.rules.geometric_median import geometric_median
+from ledgerfed.consensus.aggregation.rules.krum import krum, multi_krum
+from ledgerfed.consensus.aggregation.rules.mixing import nearest_neighbour_mixing
+from ledgerfed.consensus.aggregation.rules.redescending import redescending
+from ledgerfed.consensus.aggregation.rules.weights import Weights, bounded, even
+from ledgerfed.protocol.rule import Rule
+
+WEIGHING: Mapping[Rule, Callable[[Integers, int, Sequence[int]], Weights]] = {
+    Rule.MEAN: lambda gram, _hostile, _ranks: even(len(gram), range(len(gram))),
+    Rule.REDESCENDING: redescending,
+    Rule.GEOMETRIC_MEDIAN: geometric_median,
+    Rule.KRUM: krum,
+    Rule.MULTI_KRUM: multi_krum,
+    Rule.MINIMUM_DIAMETER: minimum_diameter,
+    Rule.CENTERED_CLIPPING: centered_clipping,
+    Rule.COVARIANCE_FILTER: covariance_filter,
+}
+
+
+def weigh(rule: Rule, gram: Integers, hostile: int, ranks: Sequence[int], *, mixing: bool = False) -> Weights:
+    """Return the weights that the rule gives the updates, integers at 2^-32 with a positive total.
+
+    Args:
+        rule: a rule that weighs updates, and allows this n and f (`protocol.rule.require_bound`).
+        gram: int64 [n, n], |entries| <= 2^52, of any inner product of the updates.
+        hostile: f, the number of updates that may be arbitrary.
+        ranks: a permutation of range(n) that breaks ties.
+        mixing: whether nearest-neighbour mixing precedes the rule; the weights are of the original updates.
+    """
+    if not mixing:
+        return WEIGHING[rule](gram, hostile, ranks)
+    mix = nearest_neighbour_mixing(gram, hostile, ranks)
+    weights = WEIGHING[rule](mixed_gram(gram, mix), hostile, ranks)
+    return bounded((np.array(weights, np.int64) @ mix).tolist())

@@ -1,0 +1,131 @@
+"""Solves a positive definite system, rounded half to even: floats propose the result, integers prove it.
+
+The result is *defined* as the exact solution rounded once (docs/adr/0001), so every method gives the same
+integers. With 128 columns this one is some 400 times as fast as rational elimination:
+- floats propose the next bits of the solution, integers compute the exact remainder of the right side, and so
+  on (iterative refinement; in whole numbers: Wan, J. Symbolic Computation 41, 2006);
+- with no eigenvalue below `least`, the error of the solution is at most |remainder| / least. Once all numbers
+  within that distance round to the same integer, the rounding is proven, whatever the floats were;
+- a component may lie exactly half-way between two integers. It is a fraction whose denominator is at most the
+  determinant, so a value that is closer to the middle than such fractions allow is the middle;
+- where floats make no progress, triangles in integers do: they always make some. Without them, the author of
+  an ill-conditioned update would make every validator wait.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import islice
+from math import isqrt, prod
+
+from ledgerfed.consensus.aggregation.proposal import invert
+from ledgerfed.consensus.aggregation.wide import Wide
+from ledgerfed.protocol.fixedpoint import divide_half_even, dot, shift_half_even
+
+FLOAT_DIGITS, FACTOR_DIGITS = 24, 64
+"""Bits that a step proposes: as many as a float usually gets right, and more from integer factors."""
+PROGRESS = 4
+"""The least number of bits that a step of floats must gain; otherwise integer factors take their place."""
+SPARE = 96
+"""Bits that the factors keep below the smallest eigenvalue."""
+
+
+@dataclass(frozen=True, slots=True)
+class Factors:
+    """Rows U[i, i:] with UᵀD⁻¹U = 2^spare * matrix, D the diagonal of U, up to the rounding of each entry."""
+
+    rows: tuple[tuple[int, ...], ...]
+    spare: int
+
+    def digits(self, right: Sequence[int], bits: int) -> list[int]:
+        """Return approximately 2^bits * matrix^-1 right."""
+        left = [value << bits + self.spare for value in right]
+        for i, row in enumerate(self.rows):
+            share = left[i]
+            left[i + 1 :] = [
+                b - value * share // row[0] for b, value in zip(left[i + 1 :], row[1:], strict=True)
+            ]
+        found: list[int] = []
+        for row, b in zip(reversed(self.rows), reversed(left), strict=True):
+            found.insert(0, (b - dot(row[1:], found)) // row[0])
+        return found
+
+
+def factorise(matrix: Sequence[Sequence[int]], least: int) -> Factors:
+    """Return the factors of a symmetric matrix that has no eigenvalue below `least`."""
+    spare = max(0, SPARE - least.bit_length())
+    rows = [[value << spare for value in row[i:]] for i, row in enumerate(matrix)]
+    for k, head in enumerate(rows):
+        for i, factor in enumerate(head[1:], start=1):
+            if factor:
+                rows[k + i] = [
+                    value - factor * above // head[0]
+                    for value, above in zip(rows[k + i], head[i:], strict=True)
+                ]
+    return Factors(tuple(map(tuple, rows)), spare)
+
+
+def solve_half_even(matrix: Wide, right: Sequence[int], scale: int, least: int) -> tuple[int, ...]:
+    """Return round_half_even(2^scale * matrix^-1 right), the components as integers.
+
+    Args:
+        matrix: d by d, symmetric positive definite.
+        right: d integers on the same grid as the matrix.
+        scale: binary scale of the result.
+        least: above 0; no eigenvalue of the matrix is smaller.
+    """
+    largest = sum(value.bit_length() for value in matrix.diagonal())  # the determinant is below 2^largest
+    left, found, placed = list(right), [0] * len(right), 0
+    off = isqrt(dot(left, left)) // least + 1
+    floats, factors = invert(matrix), None
+    while True:
+        digits, bits = None if floats is None else floats.digits(left, FLOAT_DIGITS), FLOAT_DIGITS
+        if digits is None:
+            floats, factors = None, factors or factorise(matrix.integers(), least)
+            digits, bits = factors.digits(left, FACTOR_DIGITS), FACTOR_DIGITS
+        left = [(b << bits) - taken for b, taken in zip(left, matrix.times(digits), strict=True)]
+        found = [(x << bits) + digit for x, digit in zip(found, digits, strict=True)]
+        before, off, placed = off, isqrt(dot(left, left)) // least + 1, placed + bits
+        rounded = round_within(found, off, placed - scale, largest)
+        if rounded is not None:
+            return rounded
+        if off >> bits - PROGRESS > before:
+            floats = None
+
+
+def round_within(values: Sequence[int], off: int, bits: int, largest: int) -> tuple[int, ...] | None:
+    """Return x * 2^-bits rounded half to even, if all x less than `off` away from the values round alike.
+
+    Else None. All x * 2^-bits are fractions with denominators < 2^largest.
+    """
+    if bits <= 0:
+        return None
+    if bits > largest + off.bit_length() + 2:
+        return tuple(_round_fraction(value, off, bits) for value in values)
+    low = tuple(shift_half_even(value - off, bits) for value in values)
+    return low if low == tuple(shift_half_even(value + off, bits) for value in values) else None
+
+
+def _round_fraction(value: int, off: int, bits: int) -> int:
+    """Round a value that can be this near to a half only if it is exactly one."""
+    halves = shift_half_even(2 * value, bits)
+    is_half = abs((halves << bits) - 2 * value) <= 2 * off
+    return shift_half_even(halves, 1) if is_half else shift_half_even(value, bits)
+
+
+def back_substitute(rows: Sequence[Sequence[int]], right: Sequence[int], scale: int) -> tuple[int, ...]:
+    """Return round_half_even(2^scale * R^-1 right), the components as integers.
+
+    Args:
+        rows: `rows[i]` is R[i, i:] of an upper triangular matrix with a positive diagonal.
+        right: d integers; b_i stands on the same grid as row i.
+        scale: binary scale of the result.
+    """
+    determinant = prod(row[0] for row in rows)
+    numerators: deque[int] = deque()
+    for row, b in zip(reversed(rows), reversed(right), strict=True):
+        rest = dot(islice(row, 1, None), numerators)
+        numerators.appendleft((determinant * b - rest) // row[0])  # Cramer's rule: nothing remains
+    return tuple(divide_half_even(value << scale, determinant) for value in numerators)

@@ -1,0 +1,143 @@
+"""Matrices of integers beyond 64 bits, in limbs within them, so that sums and products take few steps.
+
+Rules:
+- a matrix is the sum of limbs[k] * 2^(24 k); every limb lies in [0, 2^24), but the highest takes the sign and
+  lies in [-2^24, 2^24);
+- all is int64 and exact: products stay below 2^63 for at most 2^10 columns of at most 700 bits, weighted sums
+  for weights that sum to less than 2^38.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from ledgerfed.consensus.aggregation.integers import Integers
+from ledgerfed.protocol.hashing import require_range
+
+LIMB_BITS = 24
+MASK = (1 << LIMB_BITS) - 1
+WEIGHT_BITS = 38
+
+Limbs = Mapping[int, Integers]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Wide:
+    """See the module docstring: `limbs` by their place k, int64 of one shape; those left out are zero."""
+
+    limbs: Limbs
+
+    @staticmethod
+    def of(matrices: Mapping[int, Integers]) -> Wide:
+        """Return the sum of matrix * 2^shift, by shift, for int64 matrices below 2^62."""
+        parts = []
+        for shift, matrix in matrices.items():
+            place, bits = divmod(shift, LIMB_BITS)
+            parts += [
+                (place, (matrix & MASK) << bits),
+                (place + 1, (matrix >> LIMB_BITS & MASK) << bits),
+                (place + 2, matrix >> 2 * LIMB_BITS << bits),
+            ]
+        return Wide(_carried(_by_place(parts)))
+
+    @staticmethod
+    def from_integers(rows: Sequence[Sequence[int]]) -> Wide:
+        """Return a matrix of Python integers."""
+        most = max(value.bit_length() for row in rows for value in row)
+        places = range(most // LIMB_BITS + 1)
+        return Wide(
+            {
+                k: np.array(
+                    [[_limb(value >> LIMB_BITS * k, k == places[-1]) for value in row] for row in rows],
+                    np.int64,
+                )
+                for k in places
+            }
+        )
+
+    def integers(self) -> list[list[int]]:
+        """Return the matrix in Python integers."""
+        return _joined(self.limbs)
+
+    def diagonal(self) -> list[int]:
+        """Return the diagonal in Python integers."""
+        return _joined({place: np.diagonal(limb)[None] for place, limb in self.limbs.items()})[0]
+
+    def columns(self, start: int, stop: int) -> Wide:
+        """Return some of the columns."""
+        return Wide({place: limb[:, start:stop] for place, limb in self.limbs.items()})
+
+    def times(self, vector: Sequence[int]) -> list[int]:
+        """Return the product with a vector."""
+        column = Wide.from_integers([vector]).limbs
+        products = (
+            (place + k, (limb @ part[0])[None])
+            for place, limb in self.limbs.items()
+            for k, part in column.items()
+        )
+        return _joined(_by_place(products))[0]
+
+
+def weighted_sum(matrices: Iterable[tuple[Wide, int]], diagonal: int, shape: tuple[int, int]) -> Wide:
+    """Return diagonal * I + the sum of weight * matrix.
+
+    Raises:
+        InvalidValueError: a weight is negative, or they sum to 2^38 or more.
+    """
+    total = 0
+    ones = np.zeros(shape, np.int64)
+    np.fill_diagonal(ones, 1)
+    sums = {k: ones * part for k, part in _digits(diagonal)}
+    for matrix, weight in matrices:
+        total += require_range("the weight of a matrix", weight, 0, (1 << WEIGHT_BITS) - 1 - total)
+        for place, limb in matrix.limbs.items():
+            sums[place] = sums[place] + weight * limb if place in sums else weight * limb
+    return Wide(_carried(sums))
+
+
+def _limb(value: int, highest: bool) -> int:
+    return value if highest else value & MASK
+
+
+def _digits(value: int) -> Iterator[tuple[int, int]]:
+    """Yield the limbs of a number that is not negative, at least one."""
+    yield from ((k, value >> LIMB_BITS * k & MASK) for k in range(value.bit_length() // LIMB_BITS + 1))
+
+
+def _by_place(parts: Iterable[tuple[int, Integers]]) -> dict[int, Integers]:
+    sums: dict[int, Integers] = {}
+    for place, part in parts:
+        sums[place] = sums[place] + part if place in sums else part
+    return sums
+
+
+def _carried(sums: Mapping[int, Integers]) -> Limbs:
+    """Return the limbs of a sum of int64 matrices by place."""
+    limbs: dict[int, Integers] = {}
+    place, last = min(sums), max(sums)
+    value = sums[place]
+    while place < last or value.max() > MASK or value.min() < ~MASK:
+        limbs[place] = value & MASK
+        place += 1
+        value = value >> LIMB_BITS
+        if place in sums:
+            value = value + sums[place]
+    limbs[place] = value
+    return limbs
+
+
+def _joined(sums: Mapping[int, Integers]) -> list[list[int]]:
+    """Return the sum of matrix * 2^(24 k), by k, in Python integers."""
+    places = sorted(sums)
+    total: list[list[int]] = sums[places[-1]].tolist()
+    for before, place in zip(reversed(places), reversed(places[:-1]), strict=False):
+        bits = LIMB_BITS * (before - place)
+        total = [
+            [(value << bits) + more for value, more in zip(row, added, strict=True)]
+            for row, added in zip(total, sums[place].tolist(), strict=True)
+        ]
+    shift = LIMB_BITS * places[0]
+    return [[value << shift for value in row] for row in total]

@@ -1,0 +1,67 @@
+"""Daily riders of 20 stations of Chicago's elevated railway, with weather and games (`data/chicago.md`).
+
+5,684 days, 2001-01-22 to 2016-08-14. A station is a node; weather and games are shared by all of them.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.regression.basis import Basis, ChannelTerm
+from ledgerfed.data.series.frequency import DAY
+from ledgerfed.data.series.panel import Modality, Panel
+
+FILE: Final = Path(__file__).parent / "data/chicago.npz"
+"""What `python -m experiments.sources.chicago` makes."""
+SCALE: Final = 10_000
+"""Riders and weather are stored as integers, rounded to four decimals."""
+
+# fmt: off
+STATIONS: Final = (
+    "Addison", "Archer_35th", "Ashland", "Austin", "Belmont", "California", "Clark_Lake", "Clinton", "Harlem",
+    "Irving_Park", "Jefferson_Park", "Kedzie", "Merchandise_Mart", "Monroe", "Montrose", "Oak_Park", "Polk",
+    "Quincy_Wells", "Washington_Wells", "Western",
+)
+WEATHER: Final = (
+    "temp_min", "temp", "temp_max", "temp_change", "dew", "humidity", "pressure", "pressure_change", "wind",
+    "wind_max", "gust", "gust_max", "percip", "percip_max", "weather_rain", "weather_snow", "weather_cloud",
+    "weather_storm",
+)
+GAMES: Final = (
+    "Blackhawks_Away", "Blackhawks_Home", "Bulls_Away", "Bulls_Home", "Bears_Away", "Bears_Home", "Baseball",
+)
+# fmt: on
+
+TRANSIT_BASIS: Final = Basis(
+    "riders",
+    "thousand/day",
+    DAY,
+    (1, 2, 3, 4, 5, 6, 7, 14),
+    (ChannelTerm("weather", ("weather_rain",), lag=1),),
+    ("weekday:5", "weekday:6"),
+)
+"""The columns that predict a station's next day: lags up to two weeks, the weekend, and yesterday's rain.
+Chosen on earlier years only."""
+
+
+def load_transit() -> tuple[Panel, ...]:
+    """Return one panel per station, by name: thousand riders a day, and the shared modalities.
+
+    `weather` is known after its day; `games` (1.0 on a game day) is a fixture list, known ahead.
+    """
+    with np.load(FILE) as file:
+        arrays = dict(file)
+    riders = arrays["riders"] / SCALE
+    days = arrays["first_day"].astype("datetime64[D]") + np.arange(len(riders))
+    times = days.astype("datetime64[s]")
+    modalities = (
+        Modality("weather", WEATHER, times, arrays["weather"] / SCALE),
+        Modality("games", GAMES, times, arrays["games"], known_ahead=True),
+    )
+    return tuple(
+        Panel(station, DAY, times, riders[:, i], "riders", "thousand/day", modalities)
+        for i, station in enumerate(STATIONS)
+    )

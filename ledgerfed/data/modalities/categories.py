@@ -1,0 +1,105 @@
+"""Which variables and levels a federation pins, and a category's flags.
+
+The settings are published, so a level is pinned only if several of the founder's units have it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.encoder import Feature, Scale
+from ledgerfed.data.modalities.labels import counted, listed
+from ledgerfed.data.modalities.options import Options
+from ledgerfed.data.modalities.same_ids import plain
+from ledgerfed.data.modalities.variables import Variable, Variables
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import InvalidValueError
+
+LEAST_UNITS: Final = 5
+MOST_LEVELS: Final = 32
+
+
+def pin_variables(found: Variables, options: Options) -> tuple[list[str], dict[str, list[str]]]:
+    """Return the names of the variables, and the levels of those that are categories, the reference first.
+
+    Raises:
+        InvalidValueError: a chosen category has no levels that may be published, or no variable is left.
+    """
+    levels, chosen = options.levels(), options.names("variables")
+    categories = {_named(found, options, name) for name in options.names("categories") if name not in levels}
+    names = []
+    for name in chosen or dict.fromkeys([*found.named, *levels]):
+        variable = found.find(name)
+        if name in levels or variable is None:
+            names.append(name)
+        elif variable.name in categories or variable.is_category():
+            if common := common_levels(variable, asked=bool(chosen) or variable.name in categories):
+                names.append(name)
+                levels[name] = common
+        elif chosen or not np.isnan(variable.numbers()).all():
+            names.append(name)
+    if not any(map(found.find, names)):
+        if chosen:
+            options.refuse("variables", f"names among {listed(found.named)}", chosen)
+        raise InvalidValueError(
+            f"{found.table.origin} has no variable with numbers, or with two levels that {LEAST_UNITS} units "
+            f"have each; it has {listed(found.named)}. Fill it in, or list levels in the setting 'levels'"
+        )
+    return names, {name: levels[name] for name in names if name in levels}
+
+
+def flag_features(name: str, levels: Sequence[str]) -> list[Feature]:
+    """Return a category's features: a flag for each level but the first, the reference."""
+    return [Feature(name, level, Scale.FLAG) for level in levels[1:]]
+
+
+def level_numbers(variable: Variable, levels: Sequence[str]) -> tuple[Floats, list[str]]:
+    """Return each row's place in `levels`, NaN if it is empty and -1 for another level; a note on those."""
+    codes, names = variable.levels(levels)
+    places = {level.casefold(): float(at) for at, level in enumerate(levels)} | {"": np.nan}
+    known = np.array([places.get(name.casefold(), -1.0) for name in names])
+    values = known[codes]
+    if not (known < 0).any():
+        return values, []
+    rows = counted(int((values < 0).sum()), "row")
+    return values, [
+        f"{variable.table.origin}: {variable.name!r} is taken as unknown in {rows} "
+        f"with {listed(names[known < 0])}; the federation's levels are {listed(levels)}"
+    ]
+
+
+def flags(places: Floats, levels: Sequence[str]) -> Floats:
+    """Return the flags [levels - 1, n] of places in `levels`; all are NaN for a place that is none."""
+    return np.where(places >= 0, places == np.arange(1, len(levels))[:, None], np.nan)
+
+
+def _named(found: Variables, options: Options, name: str) -> str:
+    variable = found.find(name)
+    if variable is None:
+        options.refuse("categories", f"names among {listed(found.named)}", name)
+    return variable.name
+
+
+def common_levels(variable: Variable, *, asked: bool) -> list[str]:
+    """Return the levels that may be published, the most frequent first; none for free text."""
+    import pandas as pd
+
+    codes, names = variable.levels()
+    spelling = {name.casefold(): name for name in sorted(names, reverse=True)}
+    names = np.array([spelling[name.casefold()] for name in names], dtype=object)
+    of_row, ids = pd.factorize(variable.table.units[variable.rows])
+    patients = np.array([*map(plain, ids)], dtype=object)[of_row]
+    pairs = pd.DataFrame({"level": names[codes], "unit": patients}, dtype=object)
+    units = pairs.drop_duplicates()["level"].value_counts().drop("", errors="ignore").to_dict()
+    ranked = sorted(units, key=lambda level: (-units[level], level))[:MOST_LEVELS]
+    common = [level for level in ranked if units[level] >= LEAST_UNITS]
+    if len(common) < 2 and asked:
+        raise InvalidValueError(
+            f"{variable.table.origin}: {variable.name!r} has no two levels that {LEAST_UNITS} units have "
+            "each, and rarer ones are not published; list them in the setting 'levels', or leave it out"
+        )
+    is_free_text = 2 * sum(units[level] for level in common) < sum(units.values())
+    return [] if len(common) < 2 or (is_free_text and not asked) else [common[0], *sorted(common[1:])]

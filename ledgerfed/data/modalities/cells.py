@@ -1,0 +1,116 @@
+"""A column's cells as numbers, or as levels of a category."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.encoder import Flags, Texts
+from ledgerfed.data.modalities.labels import Codes, coded, label
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.annotations import has_one_unit, without_marks
+from ledgerfed.data.tables.numbers import (
+    DOTS,
+    MISSING,
+    NOT_AVAILABLE,
+    fits_both_signs,
+    is_number,
+    limit_of,
+    read_numbers,
+)
+from ledgerfed.data.tables.table import Column, Kind
+from ledgerfed.data.tables.value_labels import Labelled
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+NO_LEVEL: Final = MISSING - {"none"}
+"""What is written for an unknown level; "none" is a level of many categories."""
+MARKS: Final = NOT_AVAILABLE - MISSING - {"x"}
+"""What else stands for a missing value among numbers; an x may be a tick."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Cells:
+    """The `numbers` of a column, NaN where there is none.
+
+    A column of text also has `codes`: each cell's place among the different `texts`. `words` says which of
+    these are neither numbers nor empty, and `doubt` why the numbers cannot be trusted. `note` says how
+    numbers were read that could have been meant in another way.
+
+    Some words may be levels of a category, and have a reading among numbers: `marks`, such as ?, are missing
+    there, and for `limits`, such as <0.01, the limit stands in. The dots of SAS and Stata are marks and no
+    words. A cell is one of these whatever the others hold.
+
+    In a column that is `labelled`, the texts are a statistics program's value labels, and the numbers their
+    codes.
+    """
+
+    numbers: Floats
+    codes: Codes | None = None
+    texts: Texts | None = None
+    words: Flags | None = None
+    doubt: str | None = None
+    note: str | None = None
+    marks: Flags | None = None
+    limits: Flags | None = None
+    labelled: bool = False
+
+
+def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
+    """Return a column of numbers, booleans or text; a text that spells a number is one."""
+    if column.dtype.kind in "iufb":
+        return Cells(column.to_numpy(dtype=np.float64, na_value=np.nan))
+    codes, texts = coded(column)
+    if len(column) and isinstance(column.iloc[np.argmax((texts != "")[codes])], Labelled):
+        stored = {label(cell): getattr(cell, "code", np.nan) for cell in column.dropna().unique()}
+        none = np.zeros(len(texts), np.bool_)
+        values = np.array([stored.get(text, np.nan) for text in texts])[codes]
+        return Cells(values, codes, texts, none, marks=none, limits=none, labelled=True)
+    unit = has_one_unit([text for text in texts if any(map(str.isdigit, text))])
+    unmarked = np.array([without_marks(text, unit=unit) for text in texts], dtype=object)
+    marked = unmarked != texts
+    numeric = np.array([is_number(text) for text in unmarked])
+    small = [text.lower() for text in texts]
+    words = ~numeric & np.array([text not in MISSING and text not in DOTS for text in small])
+    marks = np.array([text in MARKS for text in small])
+    bare = np.array([limit_of(text) or text for text in unmarked], dtype=object)
+    limits = bare != unmarked
+    spelled = bare[numeric | limits].tolist()
+    is_plain = not marked.any()  # beside a unit, the file's decimal sign has not been seen
+    separator = "," if is_plain and not any("," in text for text in spelled) else ""
+    read = read_numbers({"": spelled}, ["a cell"] * len(spelled), separator, year_first=is_plain)[""]
+    said = [] if is_plain else [f"cells such as {texts[marked][0]!r} were read as {unmarked[marked][0]!r}"]
+    note = "; ".join(filter(None, (*said, read.note))) or None
+    numbers = np.full(len(texts), np.nan)
+    numbers[numeric | limits] = read.values
+    return Cells(numbers[codes], codes, texts, words, doubt or read.doubt, note, marks, limits)
+
+
+def has_stand_ins(cells: Iterable[str]) -> bool:
+    """Return whether any cell is a mark or a limit, as `Cells` calls them."""
+    return any(cell.lower() in MARKS or limit_of(cell) for cell in cells)
+
+
+def sign_in_doubt(column: Column) -> str | None:
+    """Return why `read_cells` must not read a file's numbers with marks or limits among them, if so.
+
+    It sees the column alone, and would take 1.234 for a fraction also in a file with decimal commas.
+    """
+    if column.kind is not Kind.NUMBER or not column.doubt:
+        return None
+    cells = dict.fromkeys(column.cells)
+    if not has_stand_ins(cells):
+        return None
+    numbers = [number for cell in cells if is_number(number := limit_of(cell) or cell)]
+    proven = column.decimal == "." or any("," in one and not fits_both_signs(one) for one in numbers)
+    for number in filter(fits_both_signs, numbers):
+        if not (proven and column.decimal and column.decimal in number):
+            return (
+                f"{number!r} could have a decimal sign or one for thousands; write numbers without signs for "
+                "thousands, and decimals with a point"
+            )
+    return None

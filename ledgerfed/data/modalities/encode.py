@@ -1,0 +1,219 @@
+"""Settles how a modality is encoded, and encodes it. What is checked here holds for every encoder."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import timedelta
+from numbers import Integral, Real
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.data.modalities import image_files, recording_files
+from ledgerfed.data.modalities.clocks import require_same_clock, time_text
+from ledgerfed.data.modalities.code_lists import lists_events
+from ledgerfed.data.modalities.durations import duration_text
+from ledgerfed.data.modalities.encoder import (
+    Cases,
+    Clock,
+    Encoded,
+    Feature,
+    FetchingEncoder,
+    ModalityTable,
+    Work,
+)
+from ledgerfed.data.modalities.event_rows import BIRTH
+from ledgerfed.data.modalities.labels import counted, label, positions
+from ledgerfed.data.modalities.named import named_in
+from ledgerfed.data.modalities.redcap import is_export, tidied
+from ledgerfed.data.modalities.registry import load_encoder
+from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
+from ledgerfed.protocol.encoding import Encoding, Settings
+
+_BY_SUFFIX: Final = {"bands": recording_files.SUFFIXES, "image": image_files.SUFFIXES}
+_EVENTS: Final = "events"
+_OF_VARIABLES: Final = ("static", "columns", "window", "autoregression", _EVENTS)
+_SAMPLE: Final = 20
+"""So many cells of a column are looked at to see whether it names files."""
+
+
+def settle(
+    name: str, table: ModalityTable, chosen: Mapping[str, Any] | None = None, expected: Collection[str] = ()
+) -> Encoding:
+    """Return the encoding of a modality: the `chosen` settings, and for the others what suits the table.
+
+    The key "encoder" of `chosen` names the encoder. Without it, paths of recordings get "bands", paths of
+    images "image", a list of codes and MEDS "events", another table with times "window", and one without
+    "static". A list is also told by the `expected` units that have no row in it.
+    Raises:
+        NotFoundError: there is no such encoder.
+        InvalidValueError: a setting is unknown or malformed, or the table does not suit the encoder.
+    """
+    settings = {key: _pinnable(value) for key, value in (chosen or {}).items() if value is not None}
+    kind = str(settings.pop("encoder", "") or _default(table, settings, expected))
+    encoder = load_encoder(kind)
+    with _one_line(kind, table):
+        settings = _pinnable(encoder.settle(_prepared(kind, table, settings), settings))
+        return Encoding(name, kind, settings, encoder.weights(settings))
+
+
+def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = Work()) -> Encoded:  # noqa: B008
+    """Return the features of the cases, NaN for those without the modality; the notes include the table's.
+
+    Raises:
+        ConfigurationError: this machine has other weights, or the encoder fails or breaks its interface.
+        InvalidValueError: the table's times or ids do not go with those of the cases, or it cannot be used.
+    """
+    encoder = load_encoder(encoding.encoder)
+    require_same_clock(table, table.origin, cases, "the cases")
+    table = _prepared(encoding.encoder, table, encoding.settings)
+    notes = (*table.notes, *_unmatched(table, cases))
+    with _one_line(encoding.encoder, table):
+        settings = encoding.settings
+        if isinstance(encoder, FetchingEncoder):
+            settings = encoder.with_weights(settings, encoding.weights)
+        if (weights := encoder.weights(settings)) != encoding.weights:
+            raise ConfigurationError(
+                f"the encoder {encoding.encoder!r} of {encoding.name!r} has the weights {weights or 'none'} "
+                f"here, but the federation pinned {encoding.weights or 'none'}; install the same weights"
+            )
+        found = _checked(encoding.encoder, encoder.encode(table, cases, settings, work), cases)
+    if encoding.encoder in _OF_VARIABLES:
+        _require_named(encoding, found)
+    notes = (*notes, *found.notes, *_timing(table, cases, found))
+    return Encoded(found.features, found.values, found.present, tuple(dict.fromkeys(notes)))
+
+
+def _require_named(encoding: Encoding, found: Encoded) -> None:
+    """Raise ConfigurationError for a feature of anything that the member was not shown."""
+    shown = {*named_in(encoding.settings), *[BIRTH] * bool(encoding.settings.get("age"))}
+    for feature in (one for one in found.features if label(one.variable) not in shown):
+        raise ConfigurationError(
+            f"the modality {encoding.name!r} would use {feature.variable!r}, which its settings do not name; "
+            "nothing of it is used. Ask the proposer for a successor that names it"
+        )
+
+
+def _pinnable(value: Any) -> Any:
+    """Return a setting with texts in place of fractions, durations and paths."""
+    if isinstance(value, Mapping):
+        return {str(key): _pinnable(item) for key, item in value.items()}
+    if isinstance(value, timedelta | np.timedelta64):
+        return duration_text(value)
+    if hasattr(value, "tolist"):
+        return _pinnable(value.tolist())
+    if isinstance(value, list | tuple | range | set | frozenset):
+        return [_pinnable(item) for item in (sorted(value) if isinstance(value, set | frozenset) else value)]
+    if isinstance(value, Real) and not isinstance(value, Integral):
+        return label(float(value))
+    return os.fspath(value) if isinstance(value, os.PathLike) else value
+
+
+def _prepared(kind: str, table: ModalityTable, settings: Settings) -> ModalityTable:
+    """Return the table as an encoder takes it: only "events" knows rows without a time among others."""
+    if kind != _EVENTS and table.clock is not Clock.NONE and (static := np.isneginf(table.times)).any():
+        note = f"{table.origin}: left out {counted(int(static.sum()), 'row')} without a time"
+        table = replace(table[~static], notes=(*table.notes, note))
+    if kind not in _OF_VARIABLES or not is_export(table.frame):
+        return table
+    named = {key: settings.get(key, []) for key in ("variables", "attributes", "categories", "levels")}
+    names = {
+        key: [*map(label, one)] if isinstance(one, list | Mapping) else [label(one)]
+        for key, one in named.items()
+    }
+    pinned = [name for some in names.values() for name in some]
+    return tidied(table, pinned, [*names["categories"], *names["levels"]])
+
+
+def _default(table: ModalityTable, chosen: Settings, expected: Collection[str]) -> str:
+    """Return the encoder for a table; settings of variables say that it is none of events."""
+    kind = _inferred(table)
+    if kind not in _OF_VARIABLES:
+        return kind
+    of_variables = chosen.keys() & {"variables", "categories", "levels", "flags"}
+    are_events = chosen.keys() & {"codes", "column"} or (not of_variables and lists_events(table, expected))
+    return _EVENTS if are_events else kind
+
+
+def _inferred(table: ModalityTable) -> str:
+    for name in table.frame.columns:
+        cells = [label(cell) for cell in table.frame[name].head(50 * _SAMPLE).dropna().head(_SAMPLE)]
+        for kind, suffixes in _BY_SUFFIX.items():
+            if 2 * sum(cell.lower().endswith(suffixes) for cell in cells) > len(cells):
+                return kind
+        if 2 * sum(os.path.isfile(table.folder / f"{cell}.hea") for cell in cells) > len(cells):
+            return "bands"
+    return "static" if table.clock is Clock.NONE else "window"
+
+
+@contextmanager
+def _one_line(kind: str, table: ModalityTable) -> Iterator[None]:
+    try:
+        yield
+    except LedgerFedError:
+        raise
+    except Exception as error:
+        reason = str(error).partition("\n")[0]
+        raise ConfigurationError(
+            f"the encoder {kind!r} failed on {table.origin}: {type(error).__name__}: {reason}; "
+            "check the table and the settings, or tell the encoder's authors"
+        ) from error
+
+
+def _unmatched(table: ModalityTable, cases: Cases) -> Iterator[str]:
+    """Yield a note on the rows whose unit has no case; InvalidValueError: those are all rows."""
+    if not len(cases) or not len(table.units):
+        return
+    strangers = positions(list(set(cases.units)), table.units) < 0
+    if strangers.all():
+        raise InvalidValueError(
+            f"no id of {table.origin} is that of a case: it has such as {table.units[0]!r}, "
+            f"the cases such as {cases.units[0]!r}; write the ids alike in both tables"
+        )
+    if strangers.any():
+        rows, example = counted(int(strangers.sum()), "row"), table.units[strangers.argmax()]
+        yield f"{table.origin}: left out {rows} of units without a case, such as {example!r}"
+
+
+def _timing(table: ModalityTable, cases: Cases, found: Encoded) -> Iterator[str]:
+    if table.clock is Clock.NONE or not len(cases) or not len(table.units):
+        return
+    if cases.clock is Clock.NONE:
+        yield (
+            f"{table.origin} has times and the cases have none, so all its rows are used; "
+            "if some were recorded after the outcome, give each case the time of its prediction"
+        )
+    elif not found.present.any():
+        yield (
+            f"{table.origin}: no case has a value that is known at its time. The table begins at "
+            f"{time_text(table.times.min(), table)}, the cases end at {time_text(cases.times.max(), cases)}"
+        )
+
+
+def _checked(kind: str, found: Encoded, cases: Cases) -> Encoded:
+    """Return what an encoder returned, as arrays of the promised types."""
+
+    def broken(what: str) -> ConfigurationError:
+        return ConfigurationError(f"the encoder {kind!r} returned {what}; tell its authors")
+
+    if not isinstance(found, Encoded) or not all(isinstance(one, Feature) for one in found.features):
+        raise broken(f"a {type(found).__name__} that is no Encoded with a Feature for each column")
+    values, present = np.asarray(found.values, dtype=np.float64), np.asarray(found.present, dtype=np.bool_)
+    if values.shape != (len(cases), len(found.features)) or present.shape != (len(cases),):
+        raise broken(
+            f"values of shape {values.shape} and `present` of shape {present.shape} "
+            f"for {counted(len(cases), 'case')} and {counted(len(found.features), 'feature')}"
+        )
+    for name, count in Counter(feature.name for feature in found.features).items():
+        if count > 1:
+            raise broken(f"{count} features named {name!r}")
+    if (infinite := np.isinf(values)).any():
+        case, column = np.argwhere(infinite)[0]
+        raise broken(f"an infinite {found.features[column].name!r} for {cases.units[case]!r}, not NaN")
+    if not np.isnan(values[~present]).all():
+        values = np.where(present[:, None], values, np.nan)
+    return Encoded(tuple(found.features), values, present, tuple(found.notes))

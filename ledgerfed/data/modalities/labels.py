@@ -1,0 +1,68 @@
+"""Ids, members and levels as text, so that 132539, 132539.0 and "132539" are the same and "007" stays."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Iterable
+from decimal import Decimal
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.data.modalities.encoder import Texts
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Codes = npt.NDArray[np.intp]
+_WHOLE: Final = re.compile(r"(-?(?:0|[1-9][0-9]*))\.0+")
+_NAMED: Final = 5
+
+
+def label(value: object) -> str:
+    """Return a cell as text, without surrounding spaces, and a whole number without decimals."""
+    if type(value) is int:  # most ids
+        return str(value)
+    if isinstance(value, bytes):
+        value = value.decode(errors="backslashreplace")
+    if isinstance(value, float | np.floating | Decimal) and float(value).is_integer():
+        return str(int(value))
+    text = unicodedata.normalize("NFC", str(value).strip())
+    return whole[1] if (whole := _WHOLE.fullmatch(text)) else text
+
+
+def coded(column: pd.Series) -> tuple[Codes, Texts]:
+    """Return each cell's place among the different labels, and those; an empty cell has the label ""."""
+    import pandas as pd
+
+    codes, different = pd.factorize(column)
+    merged, names = pd.factorize(np.array([*map(label, different.tolist()), ""], dtype=object))
+    return merged[codes], names
+
+
+def labels(column: pd.Series) -> Texts:
+    """Return the label of each cell, "" for an empty one."""
+    codes, names = coded(column)
+    return names[codes]
+
+
+def positions(known: Iterable[str], wanted: Texts) -> Codes:
+    """Return the place of each wanted label among the `known` ones, which differ; -1 if it is not there."""
+    import pandas as pd
+
+    found: Codes = pd.Index(known, dtype=object).get_indexer(pd.Index(wanted, dtype=object, copy=False))
+    return found
+
+
+def listed(names: Iterable[object]) -> str:
+    """Return the first few names for a message, and how many others there are."""
+    quoted = [repr(name) for name in names]
+    more = f" and {len(quoted) - _NAMED} more" if len(quoted) > _NAMED else ""
+    return ", ".join(quoted[:_NAMED]) + more if quoted else "nothing"
+
+
+def counted(count: int, noun: str) -> str:
+    """Return such as "1 row" or "2,500 rows"."""
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"

@@ -1,0 +1,148 @@
+"""Opens one table that has the outcomes and the attributes of its patients or machines together.
+
+Rules:
+- the outcome, its time, the entry of a survival time, the id and the member are never attributes;
+- without a named column of ids, one with a usual heading such as `patient_id` has them. Without any, each row
+  is a patient, and is called by its number;
+- with survival times, the attributes are those at entry. Otherwise a time is that of the row's prediction.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.encoder import Clock
+from ledgerfed.data.modalities.entry import ENTRY
+from ledgerfed.data.modalities.labels import labels, listed
+from ledgerfed.data.modalities.source import Data, Source, open_source
+from ledgerfed.errors import InvalidValueError, NotFoundError
+
+USUAL_ID, USUAL_TIME = "unique_id", "ds"
+ID_HEADINGS: Final = (
+    *(USUAL_ID, "usubjid", "patient_id", "patientid", "subject_id", "subjectid", "subjid", "participant_id"),
+    *("person_id", "record_id", "machine_id", "patid", "pat_id", "patno", "pid", "mrn", "id"),
+)
+"""The first of these that a table has is its column of ids."""
+
+
+@dataclass(frozen=True, slots=True)
+class Roles:
+    """The columns that are no attributes. With `survival`, `time` is the time to the event or censoring."""
+
+    outcome: str
+    id_col: str = USUAL_ID
+    time_col: str = USUAL_TIME
+    member_col: str | None = None
+    survival: bool = False
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PatientTable:
+    """A table whose `source` has a column `id_col`; that holds the rows' numbers unless it `has_ids`."""
+
+    source: Source
+    roles: Roles
+    id_col: str
+    has_ids: bool
+
+    def attributes(self) -> Source:
+        """Return the table with its ids, attributes and times of prediction; the notes stay with `source`."""
+        roles = self.roles
+        others = (roles.outcome, roles.member_col, *((roles.time_col, ENTRY) if roles.survival else ()))
+        return replace(self._without(others), notes=())
+
+    def cases(self) -> Source:
+        """Return the table as the cases of a prediction, which know no survival time."""
+        return self._without([self.roles.time_col]) if self.roles.survival else self.source
+
+    def for_training(self) -> PatientTable:
+        """Return the table with notes on its roles.
+
+        Raises:
+            NotFoundError: a column that was named is not there.
+            InvalidValueError: survival times are dates, and there is no entry.
+        """
+        source, roles = self.source, self.roles
+        self._require(roles.outcome, "outcomes", "--target, or `outcome` in Python")
+        if roles.id_col != USUAL_ID and (not self.has_ids or source.find(roles.id_col) is None):
+            self._refuse(roles.id_col, "ids", "--series, or `id_col` in Python")
+        if roles.member_col is not None:
+            self._require(roles.member_col, "members", "--member-col, or `member_col` in Python")
+        if roles.survival or roles.time_col != USUAL_TIME:
+            self._require(roles.time_col, "times", "--time, or `time_col` in Python")
+        has_dates = roles.survival and source.times(roles.time_col, np.inf).clock is Clock.DATES
+        if has_dates and source.find(ENTRY) is None:
+            raise InvalidValueError(
+                f"{source.origin}: {roles.time_col!r} holds dates, and nothing says when a patient entered; "
+                f"add the column {ENTRY!r}, or name one with the time from entry to the event or to censoring"
+            )
+        return replace(self, source=replace(source, notes=(*source.notes, *self._roles_in_words())))
+
+    def with_ids_by_member(self) -> PatientTable:
+        """Return the table with each member's name before its ids, if two members use the same id."""
+        frame, member = self.source.frame, self.source.find(self.roles.member_col)
+        if member is None or not self.has_ids:
+            return self
+        ids, members = labels(frame[self.id_col]), labels(frame[member])
+        named = (ids != "") & (members != "")
+        if len({*zip(ids[named], members[named], strict=True)}) == len({*ids[named]}):
+            return self
+        own = np.where(named, members + "/" + ids, ids)
+        note = (
+            f"{self.source.origin}: members use the same ids in {self.id_col!r}; these are taken for "
+            f"different patients or machines, such as {own[named][0]!r}"
+        )
+        frame, notes = frame.assign(**{self.id_col: own}), (*self.source.notes, note)
+        return replace(self, source=replace(self.source, frame=frame, notes=notes))
+
+    def _roles_in_words(self) -> Iterable[str]:
+        origin, roles = self.source.origin, self.roles
+        if self.has_ids and self.source.find(roles.id_col) is None:
+            yield f"{origin}: {self.id_col!r} is taken for the id of the patient or machine"
+        if not roles.survival and roles.time_col != USUAL_TIME:
+            yield (
+                f"{origin}: {roles.time_col!r} is taken for the time of each prediction; if it is the time "
+                "to the event or to censoring, give a horizon"
+            )
+
+    def _without(self, names: Iterable[str | None]) -> Source:
+        found = {*filter(None, map(self.source.find, names))} - {self.id_col}
+        return replace(self.source, frame=self.source.frame.drop(columns=[*found]))
+
+    def _require(self, name: str, what: str, option: str) -> None:
+        if self.source.find(name) is None:
+            self._refuse(name, what, option)
+
+    def _refuse(self, name: str, what: str, option: str) -> None:
+        own = [column for column in self.source.frame.columns if self.has_ids or column != self.id_col]
+        raise NotFoundError(
+            f"{self.source.origin} has no column {name!r}, only {listed(own)}; name the column of {what} "
+            f"with {option}"
+        )
+
+
+def open_patients(name: str, data: Data, roles: Roles) -> PatientTable:
+    """Return a table with ids, its own or its rows' numbers; it raises what `open_source` raises."""
+    import pandas as pd
+
+    def read(id_col: str) -> Source:  # any patient may lack a date, such as that of death
+        return open_source(name, data, (id_col, roles.member_col, roles.outcome), roles.time_col, timed=False)
+
+    source = read(roles.id_col)
+    taken = {*map(source.find, (roles.outcome, roles.member_col, roles.time_col))}
+    usual = (found for found in map(source.find, ID_HEADINGS) if found not in taken)
+    if (named := source.find(roles.id_col)) is not None:
+        return PatientTable(source, roles, named, has_ids=True)
+    if (found := next(filter(None, usual), None)) is not None:
+        # again, since only a column that is named stays text: 007 and 7 are two ids
+        source = read(found)
+        return PatientTable(source, roles, found, has_ids=True)
+    numbers = np.array([f"row {number}" for number in range(1, len(source.frame) + 1)], dtype=object)
+    numbered = replace(source, frame=pd.concat([pd.DataFrame({roles.id_col: numbers}), source.frame], axis=1))
+    return PatientTable(numbered, roles, roles.id_col, has_ids=False)

@@ -1,0 +1,259 @@
+"""Opens a user's table, from a frame, a file or a database, as a pandas frame."""
+
+from __future__ import annotations
+
+import csv
+import os
+import re
+import unicodedata
+from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
+
+import numpy as np
+
+from ledgerfed.data.modalities.cells import sign_in_doubt
+from ledgerfed.data.modalities.clocks import Times, read_clock
+from ledgerfed.data.modalities.durations import DAY
+from ledgerfed.data.modalities.encoder import Clock
+from ledgerfed.data.modalities.labels import counted, listed
+from ledgerfed.data.modalities.large_files import has_codes, read_parquet, read_regular
+from ledgerfed.data.modalities.standard_headings import IDS, usual_headings
+from ledgerfed.data.tables.numbers import MISSING, is_number
+from ledgerfed.data.tables.parquet import PARQUET
+from ledgerfed.data.tables.read import EXCEL, read_table
+from ledgerfed.data.tables.shards import shards_of
+from ledgerfed.data.tables.statistics_files import STATISTICS
+from ledgerfed.data.tables.table import Column, Kind, Table
+from ledgerfed.data.tables.times import is_clock
+from ledgerfed.errors import InvalidValueError, NotFoundError
+
+if TYPE_CHECKING:
+    import pandas as pd
+    from narwhals.typing import IntoDataFrame
+
+Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source | Changed"
+"""A pandas, polars or pyarrow frame, the path of a file, the URL of a database, or a table that is open."""
+_OPTIONAL: Final = frozenset(("numeric_value", "text_value"))
+"""The columns that a shard of MEDS may lack."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Source:
+    """A table with text as column names, and rows numbered from 0; `origin` names it in messages."""
+
+    origin: str
+    frame: pd.DataFrame
+    folder: Path = Path()
+    notes: tuple[str, ...] = ()
+    doubts: Mapping[str, str] = field(default_factory=dict)
+
+    def find(self, name: str | None) -> str | None:
+        """Return the column of this name, as `find_name` does."""
+        return None if name is None else find_name(self.frame.columns, name)
+
+    def require(self, name: str, what: str) -> str:
+        """Return the column of this name; NotFoundError: there is none. `what` is what it holds."""
+        found = self.find(name)
+        if found is None:
+            raise NotFoundError(
+                f"{self.origin} has no column {name!r}, only {listed(self.frame.columns)}; "
+                f"give that name to the column with {what}"
+            )
+        return found
+
+    def times(self, name: str, without: float) -> Times:
+        """Return the times in a column; if there is no such column, each row has the time `without`."""
+        found = self.find(name)
+        if found is None:
+            return Times(np.full(len(self.frame), without), Clock.NONE)
+        place = f"{self.origin}, {found!r}"
+        if found in self.doubts:
+            raise InvalidValueError(f"{place}, {self.doubts[found]}")
+        times = read_clock(self.frame[found], place)
+        hours = [other for other, cells in self.frame.items() if is_clock(str(cells.iloc[0]))]
+        if not hours or times.clock is not Clock.DATES or (times.values % DAY > 0).any():
+            return times
+        note = f"{place} has days only, so a row counts from midnight; write the time in {hours[0]!r} into it"
+        return replace(times, notes=(*times.notes, note))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Changed:
+    """A table that is opened with a `change`; `names` are the columns that this renames, by their own."""
+
+    data: Data
+    change: Callable[[Source], Source]
+    names: Mapping[str, str]
+
+
+def find_name(names: Iterable[str], name: str) -> str | None:
+    """Return `name` if it is there, else the only one with the same `plain` name."""
+    alike = [other for other in names if plain(other) == plain(name)]
+    return name if name in alike else alike[0] if len(alike) == 1 else None
+
+
+def plain(name: str) -> str:
+    """Return a name without differences of letter case, width, spaces, underscores and a closing period."""
+    return re.sub(r"[\s_]+", "_", unicodedata.normalize("NFKC", name).strip(" .").casefold())
+
+
+def open_source(
+    name: str,
+    data: Data,
+    texts: Collection[str | None],
+    time_col: str,
+    query: str | None = None,
+    *,
+    timed: bool = True,
+) -> Source:
+    """Return a table. `name` is what a frame is called in messages, and a database's table without `query`.
+
+    In a file, the columns `texts` stay text whatever they look like. A folder is the table of its recordings
+    or images, whose names are the ids in the first of those columns; or that of its Parquet files.
+    The ids and times of MEDS and REDCap get the names that are asked for. `timed` is `read_table`'s.
+    Raises:
+        NotFoundError: there is no such file.
+        InvalidValueError: it is no table, or has no rows.
+    """
+    if isinstance(data, Source):
+        return data
+    id_col = next(filter(None, texts))
+    if isinstance(data, Changed):
+        own = [own for own, usual in data.names.items() if usual in (*texts, time_col)]
+        return data.change(open_source(name, data.data, (*texts, *own), time_col, query, timed=timed))
+    source = _opened(name, data, (*texts, *IDS), time_col, query, timed=timed)
+    headings = usual_headings(source.frame, id_col, time_col)
+    doubts = {headings.get(column, column): doubt for column, doubt in source.doubts.items()}
+    return replace(source, frame=source.frame.rename(columns=headings), doubts=doubts) if headings else source
+
+
+def _opened(
+    name: str, data: Data, texts: Collection[str | None], time_col: str, query: str | None, *, timed: bool
+) -> Source:
+    keys = {*texts, time_col}
+    if not isinstance(data, str | os.PathLike):
+        return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
+    place = os.fspath(data)
+    if "://" in place:
+        return source_of(read_table(place, query or name), Path(), texts, time_col)
+    path = Path(place).expanduser()
+    if query is None and path.is_dir():
+        from ledgerfed.data.modalities.folder import folder_table, has_files
+
+        if not has_files(path) and (shards := shards_of(path)):
+            return _checked(_of_shards(path, shards), keys)
+        frame, notes = folder_table(path, next(filter(None, texts)))
+        return Source(str(path), frame, path, notes)
+    if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
+        return _checked(Source(str(path), frame, path.parent), keys)
+    return source_of(read_table(str(path), query, timed=timed), path.parent, texts, time_col)
+
+
+def _of_shards(folder: Path, shards: Collection[Path]) -> Source:
+    """Return the rows of several Parquet files; InvalidValueError: they are not parts of one table."""
+    import pandas as pd
+
+    frames = {shard: _pandas(shard.stem, read_parquet(shard)) for shard in shards}
+    first, *others = frames
+    for shard in others:
+        if {*frames[shard].columns} - _OPTIONAL != {*frames[first].columns} - _OPTIONAL:
+            raise InvalidValueError(
+                f"{shard} has the columns {listed(frames[shard].columns)}, and {first} has "
+                f"{listed(frames[first].columns)}; give a folder with the parts of one table"
+            )
+    frame = pd.concat([one for one in frames.values() if len(one)] or [frames[first]], ignore_index=True)
+    parts = listed(sorted({str(shard.parent.relative_to(folder)) for shard in shards}))
+    note = f"{folder}: read {counted(len(shards), 'Parquet file')} in {parts} as one table"
+    return Source(str(folder), frame, folder, (note,))
+
+
+def _directly(path: Path, keys: Collection[str | None]) -> pd.DataFrame | None:
+    """Return the files for which `read_table` is too slow, and a bare list of ids, which it refuses."""
+    import pandas as pd
+
+    if path.suffix.lower() in PARQUET:
+        return _pandas(path.stem, read_parquet(path))
+    if path.suffix.lower() in (*EXCEL, *STATISTICS):
+        return None
+    with (
+        suppress(OSError, UnicodeDecodeError, csv.Error),
+        path.open(encoding="utf-8-sig", newline="") as file,
+    ):
+        rows = filter(None, csv.reader(file, strict=True))
+        name, *others = next(rows, [""])
+        if not others and find_name(filter(None, keys), name):
+            return pd.DataFrame({name: [",".join(row) for row in rows]}, dtype=object)
+    return read_regular(path, lambda names: {find_name(names, key) for key in keys if key})
+
+
+def _checked(source: Source, keys: Collection[str | None]) -> Source:
+    """Return the table with its named index as columns, unless it is empty or ambiguous."""
+    frame = source.frame
+    indexed = [name for name in frame.index.names if name and name in keys and name not in frame.columns]
+    frame = (frame.reset_index(indexed) if indexed else frame).reset_index(drop=True).rename(columns=str)
+    if frame.columns.has_duplicates:
+        twice = frame.columns[frame.columns.duplicated()][0]
+        raise InvalidValueError(f"{source.origin} has two columns {twice!r}; rename one of them")
+    if not len(frame):
+        raise InvalidValueError(f"{source.origin} has no rows; fill it, or leave it out")
+    return replace(source, frame=frame)
+
+
+def _pandas(name: str, data: Any) -> pd.DataFrame:
+    import narwhals as nw
+    import pandas as pd
+
+    if isinstance(data, pd.DataFrame):
+        return data
+    try:
+        frame = nw.from_native(data, eager_only=True)
+    except TypeError as error:
+        raise InvalidValueError(
+            f"{name!r} is a pandas, polars or pyarrow frame, or a file's path; got {type(data).__name__}"
+        ) from error
+    if find_spec("pyarrow"):
+        return frame.to_pandas()
+    columns = {column.name: pd.Series(column.to_numpy()) for column in frame.iter_columns()}
+    zones = {n: kind.time_zone for n, kind in frame.schema.items() if isinstance(kind, nw.Datetime)}
+    zoned = {n: columns[n].dt.tz_localize("UTC").dt.tz_convert(zone) for n, zone in zones.items() if zone}
+    return pd.DataFrame(columns | zoned)
+
+
+def source_of(table: Table, folder: Path, texts: Collection[str | None], time_col: str) -> Source:
+    """Return a table that was read, with the columns `texts` as they are written.
+
+    So are the dates of `time_col`: `read_table` drops time zones and fractions of a second.
+    """
+    import pandas as pd
+
+    kept = {find_name(table.columns, name) for name in texts if name}
+    if (time := find_name(table.columns, time_col)) and table.columns[time].kind is Kind.TIME:
+        kept.add(time)
+    columns = {name: _cells(c) if name in kept else _typed(c) for name, c in table.columns.items()}
+    notes = table.notes_on(name for name in columns if name == time or name not in kept)
+    doubts = {name: c.doubt for name, c in table.columns.items() if c.doubt and _spells_numbers(c)}
+    doubts |= {name: doubt for name, c in table.columns.items() if (doubt := sign_in_doubt(c))}
+    return Source(table.place, pd.DataFrame(columns), folder, (*table.notes, *notes), doubts)
+
+
+def _spells_numbers(column: Column) -> bool:
+    return all(cell.lower() in MISSING or is_number(cell) for cell in set(column.cells))
+
+
+def _typed(column: Column) -> pd.Series:
+    """Return a column's numbers or times; if they are in doubt, its text, for whoever uses it to judge."""
+    import pandas as pd
+
+    if column.kind is Kind.TEXT or column.doubt or has_codes(column.cells):
+        return _cells(column)
+    return pd.Series(column.values)
+
+
+def _cells(column: Column) -> pd.Series:
+    import pandas as pd
+
+    return pd.Series([cell or None for cell in column.cells], dtype=object)

@@ -1,0 +1,104 @@
+"""The encoder "static": a unit's attributes, such as age, sex or the type of a machine."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.categories import pin_variables
+from ledgerfed.data.modalities.code_settings import chosen_bounds, chosen_codes, pin_codes, without_codes
+from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
+from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.options import Options
+from ledgerfed.data.modalities.tabular import Plan, encode_variables
+from ledgerfed.data.modalities.variables import Variable, variables_of
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import BOUNDS, Settings
+
+_SETTINGS: Final = ("variables", "categories", "levels", "flags", "missing", BOUNDS)
+
+
+class StaticAttributes:
+    """Numbers as they are and flags for categories; with times, those of the newest row known."""
+
+    name = "static"
+
+    def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
+        """Return all settings; InvalidValueError: one is malformed, or the table has no variable."""
+        options = Options(self.name, _SETTINGS, chosen, table)
+        found = variables_of(
+            table, [*options.names("variables"), *options.names("categories"), *options.levels()]
+        )
+        variables, levels = pin_variables(found, options)
+        numbers = [name for name in variables if name not in levels]
+        missing = pin_codes(found, numbers, options)
+        codes = chosen_codes(replace(options, given=missing))
+        flags = options.names(
+            "flags", [name for name in numbers if _is_flag(found.find(name), codes.get(name))]
+        )
+        if not set(flags) <= set(numbers):
+            options.refuse("flags", "variables that hold 0 and 1", flags)
+        return {"variables": variables, "levels": levels, "flags": flags, **missing}
+
+    def weights(self, settings: Settings) -> str:  # noqa: ARG002
+        """Return "": there are no weights."""
+        return ""
+
+    def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
+        """Return the attributes; InvalidValueError: a unit has two values of one, and no times."""
+        options = Options(self.name, _SETTINGS, settings, table)
+        variables, flags = options.names("variables"), options.names("flags")
+        found = variables_of(table, variables)
+        if table.clock is Clock.NONE and len(set(table.units)) < len(table.units):
+            for variable in filter(None, map(found.find, variables)):
+                _require_one_value(variable)
+        plan = Plan(
+            variables,
+            lambda name: [Feature(name, scale=Scale.FLAG if name in flags else Scale.MEASUREMENT)],
+            lambda history: [history.spread(history.last())],
+            options.levels(),
+            keep_empty=True,
+            codes=chosen_codes(options),
+            bounds=chosen_bounds(options),
+        )
+        encoded = encode_variables(found, cases, plan, work)
+        return replace(encoded, notes=(*encoded.notes, *cleared_flags(encoded, flags, table.origin)))
+
+
+def _is_flag(variable: Variable | None, codes: Sequence[float] | None) -> bool:
+    if variable is None:
+        return False
+    values, _ = without_codes(variable, codes)
+    known = values[~np.isnan(values)]
+    return bool(len(known) and np.isin(known, (0, 1)).all())
+
+
+def cleared_flags(encoded: Encoded, flags: Sequence[str], origin: str) -> Iterator[str]:
+    """Make the values of flags unknown that are neither 0 nor 1, and yield a note on each such flag."""
+    for feature, values in zip(encoded.features, encoded.values.T, strict=True):
+        if feature.name in flags and (other := ~np.isnan(values) & ~np.isin(values, (0, 1))).any():
+            yield (
+                f"{origin}: {feature.name!r} is 0 or 1 in the federation, and is taken as unknown in "
+                f"{counted(int(other.sum()), 'case')} with such as {values[other][0]:g}; recode the column"
+            )
+            values[other] = np.nan
+
+
+def _require_one_value(variable: Variable) -> None:
+    import pandas as pd
+
+    codes, names = variable.levels()
+    pairs = pd.DataFrame(
+        {"unit": variable.table.units[variable.rows], "value": names[codes]}
+    ).drop_duplicates()
+    if (again := pairs["unit"].duplicated()).any():
+        unit = pairs["unit"][again].iloc[0]
+        one, other, *_ = pairs["value"][pairs["unit"] == unit]
+        raise InvalidValueError(
+            f"{variable.table.origin}: {unit!r} has rows with the {variable.name!r} {one!r} and {other!r}; "
+            "keep one, or add the column 'ds' with the time from which each holds; a long table needs the "
+            "columns 'variable' and 'value'"
+        )

@@ -1,0 +1,47 @@
+"""The patients or machines that a member has withdrawn, known by keyed hashes of their ids.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.data.modalities.same_ids import plain
+
+
+def short_hash(data: bytes) -> bytes:
+    """Return the eight bytes by which a node's journal knows an id, a case or its values."""
+    return hashlib.blake2b(data, digest_size=8).digest()
+
+
+@dataclass(frozen=True, slots=True)
+class Withdrawn:
+    """The `marks` of the withdrawn units under a secret `salt`; all spellings of an id have one mark."""
+
+    salt: bytes = b""
+    marks: frozenset[str] = frozenset()
+
+    def mark(self, unit: str) -> str:
+        """Return the mark of an id."""
+        return self.mark_of_hash(short_hash(plain(unit).encode()))
+
+    def mark_of_hash(self, unit: bytes) -> str:
+        """Return the mark of an id from its `short_hash`."""
+        return hmac.digest(self.salt, unit, "sha256")[:16].hex()
+
+    def among(self, units: Iterable[str]) -> npt.NDArray[np.bool_]:
+        """Return for each id whether it is withdrawn."""
+        ids = [*units]
+        found = {unit for unit in {*ids} if self.mark(unit) in self.marks} if self.marks else set()
+        return np.fromiter(map(found.__contains__, ids), np.bool_, len(ids))
+
+
+NOBODY: Final = Withdrawn()

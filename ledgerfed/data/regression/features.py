@@ -1,0 +1,161 @@
+"""Chooses the features of the global model from the frequency and the number of rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.basis import MAX_HARMONIC, PAST, VARIATION, WEEKDAYS, ChannelTerm, fourier
+from ledgerfed.data.regression.observed import Observed
+from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import Encoding
+
+ROWS_PER_COLUMN: Final = 5
+"""Rows needed for each column of the shared model. Gate V5 requires three training rows a column, and a
+member holds out a fifth of its rows to score others."""
+ROWS_PER_LAG: Final = 16
+"""A lag of two or more seasons needs so many times as many rows as its distance. Its column lacks the newest
+rows: if the level has changed in these, and there are few others, columns contradict each other (gate V5).
+"""
+FARTHEST: Final = 1_441
+"""The longest lag: a day of minutes and one. Every member tests every update for stability (gate V5), in a
+time that grows with the square of the longest lag: half a second here, 25 for a week of minutes."""
+ROWS_PER_OBSERVED: Final = 12
+"""Rows needed for each term of an observed covariate, so that most columns are left to the target's past."""
+FEWEST_YEARS: Final = 1.5
+"""With fewer years of rows, waves of the year could not be told from a trend."""
+
+
+def shared_columns(
+    target: str,
+    unit: str,
+    step: int | Frequency,
+    rows: int,
+    known_ahead: Sequence[ChannelTerm] = (),
+    *,
+    logarithm: bool = False,
+    observed: Sequence[Observed] = (),
+    encodings: Sequence[Encoding] = (),
+    yearly: bool = False,
+) -> Basis:
+    """Return the columns of the shared model, for rows of a frequency, or `step` seconds apart.
+
+    `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
+    from what is known that long before (`data.regression.direct`); others row by row, from `lagged_columns`.
+    Of the `encodings`, those are kept whose modality has a feature in `observed`. With `yearly`, the waves
+    of the year are columns too, as far as the rows allow.
+    Raises:
+        InvalidValueError: the rows are too few for `observed`, or a modality in it has no encoding.
+    """
+    terms = [term for covariate in observed for term in covariate.terms()]
+    used = tuple(e for e in encodings if any(term.modality == e.name for term in terms))
+    _require_possible(observed, used, rows)
+    frequency = Frequency.of(step)
+    plain = Basis(target, unit, frequency.period, (), (*known_ahead, *terms), rule=frequency.rule)
+    plain = replace(plain, logarithm=logarithm, encodings=used)
+    if frequency == Frequency(HOUR):
+        direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // HOUR)
+        if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
+            return direct
+    lagged = lagged_columns(plain, rows)
+    return _with_year(lagged, rows) if yearly else lagged
+
+
+def _with_year(basis: Basis, rows: int) -> Basis:
+    """Return the basis with as many harmonics of the year as the rows allow, or unchanged if that is none.
+
+    Where a year has few rows, the harmonics come before all lags but the first.
+    """
+    year = basis.frequency.year
+    if not year or rows < FEWEST_YEARS * year:
+        return basis
+    weekdays = tuple(term for term in basis.calendar if term in WEEKDAYS)
+    plain = replace(basis, calendar=(*weekdays, VARIATION), lags=basis.lags if weekdays else basis.lags[:1])
+    room = (rows - basis.reach) // ROWS_PER_COLUMN - plain.width
+    waves = fourier("year", max(0, min(MAX_HARMONIC, int(year) // 2, (room + 1) // 2)))
+    waves = tuple(wave for wave in waves if wave != f"sin:year:{year / 2:g}")  # it is 0 in every row
+    waves = waves if len(waves) <= room else waves[:-2]
+    if len(waves) < 2:
+        return basis
+    lags = basis.lags[: len(plain.lags) + room - len(waves)]
+    return replace(plain, calendar=(*weekdays, *waves, VARIATION), lags=lags)
+
+
+def most_observed(rows: int) -> int:
+    """Return how many terms of observed covariates a basis may have, when so many rows are trained on."""
+    return max(1, rows // ROWS_PER_OBSERVED)
+
+
+def _require_possible(observed: Sequence[Observed], encodings: Sequence[Encoding], rows: int) -> None:
+    terms = sum(len(covariate.lags) for covariate in observed)
+    if terms > most_observed(rows):
+        raise InvalidValueError(
+            f"the observed covariates have {terms} lags in all, and {rows} rows are enough for "
+            f"{most_observed(rows)}; name fewer"
+        )
+    for covariate in observed:
+        if covariate.modality not in (PAST, *(encoding.name for encoding in encodings)):
+            raise InvalidValueError(
+                f"{covariate.column!r} is a feature of {covariate.modality!r}, and there is no such "
+                "modality; add it, or leave the feature out"
+            )
+        if max(covariate.lags) * ROWS_PER_COLUMN > max(rows, ROWS_PER_COLUMN):
+            raise InvalidValueError(f"{covariate} looks too far back for {rows} rows; give shorter lags")
+
+
+def lagged_columns(basis: Basis, rows: int) -> Basis:
+    """Return the columns that predict the next value of a basis's target, when so many rows are trained on.
+
+    They are its last values, those a day, a week or more ago, the weekday or the time of day, and what is
+    known ahead. With few rows, the oldest lags are left out.
+    """
+    step = basis.frequency
+    calendar, hold = _calendar(step, rows), _hold(step)
+    lags: list[int] = []
+    for lag in _lags(step):
+        far = lag > 7 if step == Frequency(DAY) else step.within_day and lag == 2 * step.season
+        if far and lag * ROWS_PER_LAG > rows:
+            continue
+        columns = len(lags) + 1 + len(calendar) + len(basis.channels)
+        complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags
+        if not lags or complete >= ROWS_PER_COLUMN * columns:
+            lags.append(lag)
+    lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0)
+    return replace(lagged, calendar=calendar, intercept=WEEKDAYS[0] not in calendar)
+
+
+def _lags(frequency: Frequency) -> list[int]:
+    """Return the target's lags, the most useful first."""
+    near, cycle, step = [1, 2, 3], frequency.season, frequency.period
+    if frequency == Frequency(DAY):
+        return [1, 7, 2, 3, 4, 5, 6, 14, 21, 28]
+    if frequency == Frequency(1, Rule.BUSINESS_DAYS):
+        return [1, 5, 2, 3, 4, 10]
+    if cycle == 1 or frequency.rule is not Rule.SECONDS:
+        return [*near, 4]
+    week = WEEK // step if WEEK % step == 0 else 2 * cycle
+    return [
+        lag
+        for lag in dict.fromkeys([1, cycle, 2, week, 3, cycle + 1, 2 * cycle, week + 1])
+        if lag <= FARTHEST
+    ]
+
+
+def _calendar(frequency: Frequency, rows: int) -> tuple[str, ...]:
+    """Return the columns of the calendar; a cycle that so many rows do not cover twice has none."""
+    step = frequency.period
+    if frequency.rule is not Rule.SECONDS:
+        return WEEKDAYS[:5] if frequency == Frequency(1, Rule.BUSINESS_DAYS) else ()
+    if step == DAY:
+        return WEEKDAYS
+    if step < DAY:
+        return (*fourier("day", 2) * (rows * step >= 2 * DAY), *WEEKDAYS[5:] * (rows * step >= 2 * WEEK))
+    return fourier("year", 1) if step <= 5 * WEEK else ()
+
+
+def _hold(frequency: Frequency) -> int:
+    """Return for how many missing rows the last value before them may stand in."""
+    return min(frequency.season, 6) if frequency.within_day else 3

@@ -1,0 +1,162 @@
+"""Chooses the observed covariates, and their lags, that improve a forecast of the next row.
+
+Forward selection: a term joins if it explains errors that the target's past, the calendar and the terms
+before it leave. Rules:
+- a coefficient's variance comes from leave-one-out errors (HC3), so errors may differ in size. It is at least
+  the classical one, which a rare flag would otherwise fall far below by chance;
+- a term passes on all series together, or on one. Series share their days, so their scores are summed for
+  each time first (errors clustered by time);
+- the chance that any useless term passes is about `CHANCE`, however many are tried (Bonferroni).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from statistics import NormalDist
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.regression.basis import HELD, Basis, ChannelTerm
+from ledgerfed.data.regression.design import Design, design
+from ledgerfed.data.regression.features import ROWS_PER_COLUMN, lagged_columns, most_observed
+from ledgerfed.data.regression.observed import Observed, covariates_of
+from ledgerfed.data.series import Panel, Window, align, standardisation
+from ledgerfed.data.series.arrays import Booleans, Floats, Integers
+from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
+
+CHANCE: Final = 0.05
+NEAR: Final = 7
+"""Lags up to this one are tried, and that of a season."""
+MOST_TERMS: Final = 12
+MOST_SERIES: Final = 50
+"""The most series that are asked; of more, an evenly spaced selection."""
+MOST_ROWS: Final = 2_000
+_EXPLAINED: Final = 1e-6
+"""A column with a smaller mean square beside the others, in standardised units, repeats them."""
+_FREE: Final = 1e-3
+"""The least share of a row's error that a fit is taken to leave."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Unexplained:
+    """What the columns so far leave of a series' target `y` [n] and of the candidates `X` [n, k].
+
+    `leverage` [n] is each row's in that fit.
+    """
+
+    times: Integers
+    y: Floats
+    X: Floats
+    leverage: Floats
+
+    @property
+    def new(self) -> Booleans:
+        """Which candidates do not repeat the columns so far, bool [k]."""
+        return np.asarray(np.mean(self.X**2, axis=0) > _EXPLAINED)
+
+    def scores(self) -> tuple[Floats, Floats, Floats]:
+        """Return each candidate's score [k], each row's part in its error [n, k], and its variance [k].
+
+        That variance is the one for errors of equal size.
+        """
+        X, y = self.X * self.new, self.y / (self.y.std() or 1.0)
+        score, size = y @ X, np.maximum((X**2).sum(axis=0), _EXPLAINED)
+        leverage = X**2 / size + self.leverage[:, None]
+        left_out = (y[:, None] - X * score / size) / np.maximum(1 - leverage, _FREE)
+        return score, X * left_out, size * np.mean(left_out**2, axis=0)
+
+    def beside(self, columns: Floats) -> _Unexplained:
+        """Return what least squares on `columns` [n, c] leaves."""
+        both = np.column_stack([self.y, self.X])
+        inverse = np.linalg.pinv(columns)
+        left = both - columns @ (inverse @ both)
+        return _Unexplained(
+            self.times, left[:, 0], left[:, 1:], self.leverage + (columns * inverse.T).sum(axis=1)
+        )
+
+
+def screen(panels: Sequence[Panel], basis: Basis, rows: int) -> tuple[Observed, ...]:
+    """Return the useful ones of the channels that are not known ahead, the clearest first.
+
+    Args:
+        panels: the series, with the rows that may be trained on.
+        basis: the shared columns without observed covariates.
+        rows: how many rows an ordinary member trains on.
+    """
+    plain = lagged_columns(basis, rows) if basis.ahead else basis
+    farthest = max(1, min(plain.reach, rows // ROWS_PER_COLUMN))
+    lags = sorted(lag for lag in {*range(1, NEAR + 1), basis.frequency.season} if lag <= farthest)
+    having = [(panel, channels) for panel in panels if (channels := varying(panel))]
+    if not having:
+        return ()
+    having = having[:: max(1, -(-len(having) // MOST_SERIES))]
+    had = dict.fromkeys(channel for _, own in having for channel in own)
+    terms = [ChannelTerm(modality, (name,), lag, HELD) for modality, name in had for lag in lags]
+    wide = replace(plain, channels=(*plain.channels, *terms))
+    first = plain.past + len(plain.channels)
+    designs = [_rows(panel.newest(MOST_ROWS), wide) for panel, _ in having]
+    enough = [found for found in designs if found.rows.sum() >= SAMPLES_PER_COLUMN * plain.width]
+    chosen = select(enough, range(first, first + len(terms)), min(MOST_TERMS, most_observed(rows)))
+    return covariates_of([terms[column - first] for column in chosen])
+
+
+def varying(panel: Panel) -> list[tuple[str, str]]:
+    """Return modality and name of the channels that are not known ahead, and have different values."""
+    return [
+        (modality.name, name)
+        for modality in panel.modalities
+        for name, values in zip(modality.channels, modality.values.T, strict=True)
+        if not modality.known_ahead and len(np.unique(values[~np.isnan(values)])) > 1
+    ]
+
+
+def select(designs: Sequence[Design], candidates: Sequence[int], most: int) -> list[int]:
+    """Return those of the `candidates` that improve a fit on all other columns, the clearest first.
+
+    Candidates are positions among the columns, which all designs share.
+    """
+    if not designs or not candidates:
+        return []
+    series, chosen = [_unexplained(rows, list(candidates)) for rows in designs], list[int]()
+    while len(chosen) < min(most, len(candidates)):
+        evidence = _evidence(series)
+        best = int(np.argmax(evidence))
+        if evidence[best] < 1:
+            break
+        chosen.append(candidates[best])
+        series = [one.beside(one.X[:, [best]]) if one.new[best] else one for one in series]
+    return chosen
+
+
+def _rows(panel: Panel, basis: Basis) -> Design:
+    aligned = align(panel)
+    return design(aligned, basis, standardisation(aligned, Window(0, len(panel)), logarithm=basis.logarithm))
+
+
+def _unexplained(rows: Design, candidates: list[int]) -> _Unexplained:
+    X, y = rows.sample()
+    whole = _Unexplained(rows.times[rows.rows].astype(np.int64), y, X[:, candidates], np.zeros(len(y)))
+    return whole.beside(np.delete(X, candidates, axis=1))
+
+
+def _evidence(series: Sequence[_Unexplained]) -> Floats:
+    """Return each candidate's test statistic over its critical value, float64 [k]."""
+    scores, parts, usual = zip(*(one.scores() for one in series), strict=True)
+    times, places = np.unique(np.concatenate([one.times for one in series]), return_inverse=True)
+    summed = np.zeros((len(times), len(scores[0])))
+    np.add.at(summed, places, np.concatenate(parts))
+    tests = summed.shape[1] * min(2, len(series))
+    together = _statistic(np.sum(scores, axis=0), summed, np.sum(usual, axis=0)) / _critical(tests)
+    alone = np.max(list(map(_statistic, scores, parts, usual)), axis=0) / _critical(tests * len(series))
+    return np.asarray(np.maximum(together, alone))
+
+
+def _statistic(score: Floats, parts: Floats, usual: Floats) -> Floats:
+    variance = np.maximum((parts**2).sum(axis=0), usual)
+    return np.asarray(np.abs(score) / np.maximum(np.sqrt(variance), _EXPLAINED))
+
+
+def _critical(tests: int) -> float:
+    return -NormalDist().inv_cdf(CHANCE / tests / 2)

@@ -1,0 +1,91 @@
+"""Finds numbers that stand for a missing value, such as -999.
+
+Rules:
+- only the usual `CODES` are looked for, and one counts only where it lies far outside a column's real values;
+- -1 and -9 are codes among values that are 0, or 10 and more, and that keep well away from them;
+- -9.9, -9.99 and -9.999 are codes if they repeat, and lie half their range below the others;
+- a lower number is a code if nothing else is negative, or if it lies half their range below the others;
+- a positive number is a code if it is 2.5 times as large as all others. Below 9999 it must also be the rarer
+  case among several different values, since a price may be 999.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.series.arrays import Booleans, Floats
+
+_NINES: Final = (99.9, 99.99, 999, 999.9, 999.99, 9999, 9999.9, 9999.99, 99999, 99999.9, 999999, 9999999)
+_LIMITS: Final = (-32768, -32767, 32767, 65535, -(2**31), 2**31 - 1, 1e20, 1e30, -1e30, 9.96921e36)
+_OTHERS: Final = (-1, -9, -99, -200, -888, -8888, -7777, 99999999, -99999999)
+_DECIMALS: Final = (-9.9, -9.99, -9.999)
+CODES: Final = np.sort([*_NINES, *(-code for code in _NINES), *_LIMITS, *_OTHERS, *_DECIMALS])
+_DIGITS: Final = 1e-7
+"""A code may have been stored in single precision."""
+_SMALL: Final = 10
+_LARGE: Final = 9999
+_ABOVE: Final = 2.5
+_APART: Final = 3.0
+"""How many times the range of the lowest tenth of the real values a code lies below them."""
+_FEWEST: Final = 4
+_MIDDLES: Final = (CODES[1:] + CODES[:-1]) / 2
+
+
+def coded(values: Floats, fewest: int = _FEWEST) -> Booleans:
+    """Return which values [T] of one column of a series are codes for a missing value.
+
+    A positive code below 9999 needs at least `fewest` different values beside it.
+    """
+    nearest = _nearest(values)
+    suspect = is_code(values, nearest)
+    if not suspect.any():
+        return suspect
+    real = values[~suspect & ~np.isnan(values)]
+    for code in np.unique(nearest[suspect]).tolist():
+        same = suspect & (nearest == code)
+        count = int(same.sum())
+        if not (_far_above(code, count, real, fewest) if code > 0 else _far_below(code, count, real)):
+            suspect &= ~same
+    return suspect
+
+
+def codes_among(values: Floats, fewest: int = _FEWEST) -> list[float]:
+    """Return the different codes that `coded` finds, ascending."""
+    return [float(code) for code in np.unique(_nearest(values[coded(values, fewest)]))]
+
+
+def is_code(values: Floats, code: float | Floats) -> Booleans:
+    """Return which values are this code, also in single precision."""
+    same: Booleans = np.abs(values - code) <= _DIGITS * np.abs(code)
+    return same
+
+
+def _nearest(values: Floats) -> Floats:
+    return CODES[np.searchsorted(_MIDDLES, values)]
+
+
+def _far_above(code: float, count: int, real: Floats, fewest: int) -> bool:
+    if not real.size or code < _ABOVE * np.abs(real).max():
+        return False
+    return bool(real.any()) if code >= _LARGE else count < len(real) and len(np.unique(real)) >= fewest
+
+
+def _far_below(code: float, count: int, real: Floats) -> bool:
+    if code in _DECIMALS:
+        return count > 1 and len(real) >= _FEWEST and _well_below(code, real)
+    if code > -_SMALL:
+        sizes = real[real != 0]
+        return len(sizes) >= _FEWEST and sizes.min() >= _SMALL and _apart(code, sizes)
+    if not real.size or real.min() >= 0:
+        return True
+    return _well_below(code, real)
+
+
+def _well_below(code: float, real: Floats) -> bool:
+    return bool(real.min() - code >= np.ptp(real) / 2) and _apart(code, real)
+
+
+def _apart(code: float, real: Floats) -> bool:
+    return bool(real.min() - code > _APART * (np.quantile(real, 0.1) - real.min()))

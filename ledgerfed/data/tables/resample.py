@@ -1,0 +1,230 @@
+"""Aggregates transactions, or rows that are finer than wanted, to one row a period (`tables.period_bounds`).
+
+Rules:
+- the target is aggregated as `agg` says. A column of 0 and 1 gets its maximum, any other its mean;
+- codes for a missing value, such as -999, are left out first (`tables.missing_codes`), and so are far dates;
+- a series is *metered* if most of its rows are one step apart and hardly any share a time. Other rows are
+  transactions;
+- a sum or count is 0 for a period without rows, from the series' first period to the table's last. A metered
+  series that has next to no such periods ends with its own last one: it reports late;
+- the first or last period is incomplete, and left out, if its rows begin later or end earlier than those of
+  other periods do. For transactions, those of all series tell that;
+- in periods of an hour or less, the hour that a clock repeats is averaged, and one that it skips is empty.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.series.arrays import Floats, Integers, Times
+from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
+from ledgerfed.data.tables.far_dates import far_away
+from ledgerfed.data.tables.holidays import is_flag
+from ledgerfed.data.tables.local_clock import as_dates
+from ledgerfed.data.tables.missing_codes import coded
+from ledgerfed.data.tables.period_bounds import Periods
+from ledgerfed.data.tables.remarks import Remarks, some_times
+from ledgerfed.data.tables.repeats import clock_passes, note_hour_twice
+from ledgerfed.data.tables.runs import aggregated, run_starts
+from ledgerfed.data.tables.series_rows import MAX_ROWS, SeriesRows, too_long
+from ledgerfed.limits import MOST_ROWS, require_at_most
+
+_ADDED: Final = ("sum", "count")
+_ENOUGH: Final = 14
+"""The fewest periods that are worth a forecast."""
+_FEW: Final = 0.05
+
+
+def sensible_frequency(times: Times) -> Frequency:
+    """Return the periods for transactions at these times: days, or as long as it takes to fill most of them.
+
+    Less than two weeks of transactions get hours, minutes or seconds.
+    """
+    for unit, step in (("D", DAY), ("h", HOUR), ("m", 60)):
+        different = np.unique(times.astype(f"datetime64[{unit}]"))
+        if len(different) >= _ENOUGH:
+            gap = float(np.median(np.diff(different).astype(np.int64)))
+            if step < DAY or gap < 3:
+                return Frequency(step)
+            return Frequency(WEEK) if gap <= 7 else Frequency(1, Rule.MONTHS)
+    return Frequency(1)
+
+
+def resampled(
+    series: Sequence[SeriesRows], periods: Periods, how: str, remarks: Remarks, *, keep_unusual: bool
+) -> list[SeriesRows]:
+    """Return the series, which all have values, with one row for each period.
+
+    InvalidValueError: their periods are more than a table may have rows.
+    """
+    if not keep_unusual:
+        series = _without_far_dates([_without_codes(rows, remarks) for rows in series], periods, remarks)
+    if not series:
+        return []
+    flags = {n for n in series[0].columns if is_flag(np.concatenate([rows.columns[n] for rows in series]))}
+    pooled = _distinct(series)
+    partial = _incomplete(pooled, periods, _meter_step(pooled, pooled))
+    end = int(periods.numbers(pooled[-1:])[0])
+    end -= end in partial
+    found, total = [], 0
+    for rows in series:
+        times = np.unique(rows.times[rows.valued])
+        step = _meter_step(times, rows.instants[rows.valued])
+        whole = _without(rows, _incomplete(times, periods, step) if step else partial, periods, remarks)
+        if not whole.values:
+            remarks.left_out[rows.name] = f"has no whole period of {periods.frequency}; give a shorter --freq"
+            continue
+        one = _aggregated(whole, periods, how, flags, remarks)
+        if how in _ADDED:
+            numbers = periods.numbers(one.times[one.valued])
+            late = step and len(numbers) >= (1 - _FEW) * (numbers[-1] - numbers[0] + 1)
+            span = range(int(numbers[0]), 1 + int(numbers[-1] if late else max(end, numbers[-1])))
+            if len(span) > MAX_ROWS:
+                remarks.left_out[rows.name] = too_long(len(span))
+                continue
+            total += len(span)
+            require_at_most(
+                "the periods of the series make {} rows", total, MOST_ROWS, "give a longer --freq"
+            )
+            one = _with_zeros(one, np.arange(span.start, span.stop), periods, remarks)
+        found.append(_with_offsets(as_dates(one)))
+    return found
+
+
+def _distinct(series: Sequence[SeriesRows]) -> Times:
+    """Return the times at which any series has a value."""
+    return np.unique(np.concatenate([rows.times[rows.valued] for rows in series]))
+
+
+def _without_codes(rows: SeriesRows, remarks: Remarks) -> SeriesRows:
+    """Return a series without codes for a missing value, which nobody could tell in a sum."""
+
+    def plain(values: Floats, where: str) -> Floats:
+        codes = coded(values)
+        if codes.any():
+            said = f"{values[codes][0]:.10g}{where} seems to stand for a missing value, and is left out"
+            remarks.add(
+                "codes", rows.name, f"{said}; if it is real, confirm it with --keep-unusual", lost=True
+            )
+        return np.where(codes, np.nan, values)
+
+    columns = {name: plain(values, f" in {name!r}") for name, values in rows.columns.items()}
+    found = replace(rows, target=plain(rows.target, ""), columns=columns)
+    if not found.values:
+        remarks.left_out[rows.name] = "has no value that can be used"
+    return found
+
+
+def _without_far_dates(series: Sequence[SeriesRows], periods: Periods, remarks: Remarks) -> list[SeriesRows]:
+    """Return the series without periods far from all others, up to which everything would count as 0."""
+    numbers = np.unique(periods.numbers(_distinct(series)))
+    far = [
+        numbers[at] for at, _ in far_away(SeriesRows("", periods.dates(numbers), np.ones(len(numbers)), {}))
+    ]
+    kept = []
+    for rows in series:
+        wrong = np.isin(periods.numbers(rows.times), far)
+        if wrong.any():
+            remarks.add("far dates", rows.name, far_dates(rows.times[wrong], periods.frequency), lost=True)
+        if (rows.valued & ~wrong).any():
+            kept.append(rows.take(~wrong))
+    return kept
+
+
+def far_dates(times: Times, frequency: Frequency) -> str:
+    """Return a sentence on times that are left out, since they are far from all others of the table."""
+    return (
+        f"{some_times(np.unique(times), frequency)} is far from all other rows; is the date right? It is "
+        "left out until you correct it, or confirm it with --keep-unusual"
+    )
+
+
+def _meter_step(distinct: Times, times: Times) -> float:
+    """Return the usual seconds between the rows of a metered series; 0 for transactions."""
+    gaps = np.diff(distinct).astype(np.int64)
+    if not gaps.size or len(distinct) < (1 - _FEW) * len(times):
+        return 0.0
+    step = float(np.median(gaps))
+    return step if np.mean(np.abs(gaps - step) <= step / 8) >= 0.6 else 0.0
+
+
+def _incomplete(times: Times, periods: Periods, step: float) -> list[int]:
+    """Return the first and the last period of distinct, increasing times, each if it is incomplete."""
+    if not step and periods.frequency.rule is not Rule.STEPS and periods.frequency.period >= 2 * DAY:
+        times, step = np.unique(times.astype("datetime64[D]")).astype("datetime64[s]"), DAY
+    numbers = periods.numbers(times)
+    starts = run_starts(numbers)
+    own = numbers[starts]
+    leads = (times[starts] - periods.starts(own)).astype(np.int64)
+    ends = periods.starts(own + 1)
+    if periods.frequency.rule is Rule.BUSINESS_DAYS:
+        ends = periods.starts(own) + periods.frequency.count * DAY
+    tails = (ends - times[np.append(starts[1:], len(times)) - 1]).astype(np.int64)
+    late = leads[0] >= 0.9 * step and leads[0] > _usual(leads[1:], step)
+    early = tails[-1] > 1.1 * step and tails[-1] > _usual(tails[:-1], step)
+    return sorted({int(number) for number, short in ((own[0], late), (own[-1], early)) if short})
+
+
+def _usual(seconds: Integers, step: float) -> float:
+    """Return the longest of these spans without rows that is no exception; transactions leave more room."""
+    if not seconds.size:
+        return 0.0
+    middle, long = np.quantile(seconds, (0.5, 1 - _FEW), method="higher").tolist()
+    return float(long if step else 2 * long - middle)
+
+
+def _without(rows: SeriesRows, incomplete: Sequence[int], periods: Periods, remarks: Remarks) -> SeriesRows:
+    """Return a series without its values in incomplete periods."""
+    numbers = periods.numbers(rows.times)
+    for number in incomplete:
+        if (rows.valued & (numbers == number)).any():
+            date = periods.frequency.label(periods.dates(np.array([number]))[0])
+            said = f"the period of {date} is incomplete, and is left out"
+            remarks.add("incomplete periods", rows.name, said, lost=True)
+    return rows.take(~(rows.valued & np.isin(numbers, incomplete))) if incomplete else rows
+
+
+def _aggregated(
+    rows: SeriesRows, periods: Periods, how: str, flags: set[str], remarks: Remarks
+) -> SeriesRows:
+    numbers = periods.numbers(rows.times)
+    order = np.argsort(numbers, kind="stable")
+    starts = run_starts(numbers[order])
+    dates, target = periods.dates(numbers[order][starts]), aggregated(rows.target[order], starts, how)
+    if periods.frequency.within_day and periods.frequency.count <= HOUR:
+        passes = clock_passes(rows, periods.frequency)[order]
+        twice = np.minimum.reduceat(passes, starts) < np.maximum.reduceat(passes, starts)
+        target = np.where(twice & (how in _ADDED), target / 2, target)
+        note_hour_twice(rows.name, dates[twice], periods.frequency, remarks)
+    columns = {
+        name: aggregated(values[order], starts, "max" if name in flags else "mean")
+        for name, values in rows.columns.items()
+    }
+    return SeriesRows(rows.name, dates, target, columns, rows.zone)
+
+
+def _with_zeros(rows: SeriesRows, numbers: Integers, periods: Periods, remarks: Remarks) -> SeriesRows:
+    """Return a series with 0 in those of the periods that have no row."""
+    empty = periods.dates(np.setdiff1d(numbers, periods.numbers(rows.times), assume_unique=True))
+    if rows.zone is not None and empty.size and periods.frequency.period <= HOUR:
+        empty = empty[~rows.zone.skips(empty)]
+    if not empty.size:
+        return rows
+    remarks.add("empty periods", rows.name, "a period without rows counts as 0")
+
+    def longer(values: Floats, filling: float) -> Floats:
+        return np.append(values, np.full(len(empty), filling))
+
+    columns = {name: longer(values, np.nan) for name, values in rows.columns.items()}
+    both = SeriesRows(rows.name, np.append(rows.times, empty), longer(rows.target, 0.0), columns, rows.zone)
+    return both.take(np.argsort(both.times))
+
+
+def _with_offsets(rows: SeriesRows) -> SeriesRows:
+    if rows.zone is None:
+        return rows
+    return replace(rows, offsets=(rows.times - rows.zone.instants(rows.times)).astype(np.int64))

@@ -1,0 +1,143 @@
+"""The members' stakes on the schemes `sum` and `vector`: their public sizes, from joining to leaving.
+
+Rules:
+- a founding member states its stake when it asks to join, and the founder copies it into the roster;
+  In a network it may state none; `protocol.sizes` says which sizes are agreed, and the file keeps the stated;
+- a later member has size 0, since a sum with one more member would show that member by difference. In a
+  network a quorum can then vote for any size, and the owner alone for none (`membership.network_sizes`);
+- a member that leaves gets size 0, and keeps what it has said on a restart;
+- a member with a new key keeps its stake.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.sizes import founding_sizes, listed
+from ledgerfed.protocol.totals import Stake
+from ledgerfed.transport import Peer
+
+IN_NO_SUM: Final = Stake(0)
+
+
+@dataclass(frozen=True, slots=True)
+class FixedStake(Record):
+    """What an invitee hears once sizes are fixed: the `configuration` in force, and its `stake` there."""
+
+    configuration: FederationConfig
+    stake: Stake
+
+    @classmethod
+    def of(cls, file: FederationFile | None, name: str) -> FixedStake | None:
+        """Return it for the invitee of a name; None before the founding, and where nobody has a size."""
+        if file is None or not (file.config.roster or agreed_sizes(file.config)):
+            return None
+        return cls(file.config, stake_at(file.config, file.places.get(name)))
+
+
+def stake_at(config: FederationConfig, index: int | None) -> Stake:
+    """Return the stake at a registry index; who has no place in the roster is in no sum."""
+    stakes = config.roster or (*map(Stake, agreed_sizes(config)),)
+    return IN_NO_SUM if index is None or index >= len(stakes) else stakes[index]
+
+
+def agreed_sizes(config: FederationConfig) -> tuple[int, ...]:
+    """Return a network's agreed sizes by registry index; none under another scheme."""
+    return () if config.training is None else config.training.sizes
+
+
+def with_roster(
+    config: FederationConfig, stakes: Iterable[Stake], committee: tuple[int, ...]
+) -> FederationConfig:
+    """Return the configuration with these stakes and this committee; a sum waits for all who have a size."""
+    roster = tuple(stakes)
+    summands = sum(stake.size > 0 for stake in roster)
+    return replace(config, roster=roster, min_updates=summands, committee=committee)
+
+
+def with_sizes(config: FederationConfig, sizes: Sequence[int]) -> FederationConfig:
+    """Return a network's configuration with these agreed sizes, by registry index."""
+    assert config.training is not None
+    return replace(config, training=replace(config.training, sizes=listed(sizes)))
+
+
+def founding_roster(config: FederationConfig, members: Sequence[Peer]) -> FederationConfig:
+    """Return a planned configuration with the stakes that the founding members have stated, if it has any.
+
+    Raises:
+        ConfigurationError: a member of a sum has stated none.
+    """
+    if config.training is not None:
+        return with_sizes(config, founding_sizes(peer.stake for peer in members))
+    if not config.roster:
+        return config
+    for peer in members:
+        if peer.stake is None or not peer.stake.size:
+            raise ConfigurationError(
+                f"{peer.name} has asked to join without a size, perhaps for another task; it must run "
+                "`ledgerfed join` again, or found in a new --dir"
+            )
+    return with_roster(config, filter(None, (peer.stake for peer in members)), config.committee)
+
+
+def as_filed(config: FederationConfig, peer: Peer) -> Peer:
+    """Return a founding member's row of the federation file; only a network's keeps the stated stake."""
+    return replace(peer, stake=None) if config.training is None else peer
+
+
+def stakes_among(config: FederationConfig, members: Sequence[bytes]) -> tuple[Stake, ...]:
+    """Return the stakes of an epoch with these addresses by registry index."""
+    stakes = (stake_at(config, index) for index in range(len(members)))
+    pairs = zip(stakes, members, strict=True)
+    return tuple(replace(stake, size=0) if address == VACANT else stake for stake, address in pairs)
+
+
+def stake_in_words(stake: Stake) -> str:
+    """Return a stake as those read it who admit its member."""
+    return f"the size {stake.size}{', and allows a restart without it' if stake.allows_restart else ''}"
+
+
+def sizes_in_words(config: FederationConfig, names: Sequence[str]) -> str:
+    """Return each member's size, given the members' names by registry index."""
+    return ", ".join(
+        f"{name} {stake.size}{' (allows a restart)' if stake.allows_restart else ''}"
+        for name, stake in zip(names, config.roster, strict=False)
+    )
+
+
+def own_stake_in_words(stake: Stake, *, of_network: bool = False) -> str:
+    """Return what a member is told of its own stake."""
+    if of_network:
+        return (
+            f"you state the size {stake.size:,}, which all members and auditors see: up to so many of your "
+            "examples count. A size above twice the members' median needs their vote"
+        )
+    if not stake.size:
+        return (
+            "your size is 0, because the roster was fixed at the founding: your node checks the sums and "
+            "gets the results, and none of your rows enters a sum"
+        )
+    leaving = (
+        "if you leave, the others may start again without you, and the two totals then show your figures"
+        if stake.allows_restart
+        else "if you leave before the last sum, the plan halts rather than show your figures by difference"
+    )
+    return f"your size is {stake.size}: all members and auditors see this bound on your rows; {leaving}"
+
+
+def require_as_stated(stated: Stake, found: Stake, federation: str) -> None:
+    """Raise ConfigurationError if a roster has a member with another stake than it has stated."""
+    if found.size and found != stated:
+        raise ConfigurationError(
+            f"the roster of {federation!r} has you with {stake_in_words(found)}, and you stated "
+            f"{stake_in_words(stated)}. Nothing was sent; repeat the command if you agree"
+        )

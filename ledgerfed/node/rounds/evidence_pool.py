@@ -1,0 +1,305 @@
+"""What a node has collected of one round: verified pieces of its evidence.
+
+Rules:
+- a piece enters only after a check: leaves by signature, openings by the leaf on the ledger, commitments by
+  signature over the sealed transcript, reveals by their commitment;
+- with hidden updates, reveals are receipts for shares. They come with their commitments, and only those that
+  are anchored stay;
+- a piece that cannot be checked yet waits and is checked again when the ledger or the known leaves change; so
+  are the pieces already accepted, because a forced leaf changes what an opening must hash to;
+- waiting pieces are limited per sender, so that nobody can displace the others' or fill the memory;
+- the first leaf, receipt and commitment of a node count; a second, different one is a conflict, which proves
+  that the node broke the protocol.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Final, TypeVar
+
+from ledgerfed.consensus.authenticate import score_root, seal_root
+from ledgerfed.errors import VerificationError
+from ledgerfed.ledger.challenges import TwoStatements
+from ledgerfed.node.rounds.messages import Statement
+from ledgerfed.node.rounds.privacy import mode_of
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
+from ledgerfed.protocol.leaf import Opening
+from ledgerfed.protocol.opened_sum import OpenedSum
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.score import ScoreVector
+from ledgerfed.protocol.signature import SIGNATURE_BYTES, require_signer
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.transition import Fault
+from ledgerfed.protocol.typed_data import (
+    certificate_digest,
+    leaf_digest,
+    receipt_digest,
+    score_commitment_digest,
+)
+
+MAX_WAITING = 8
+"""Waiting fragments per sender: leaf, opening, commitment, reveal, two sets, and a proposal or two."""
+MAX_SUBJECTS = 4
+"""Transcripts per validator whose signatures are kept; an honest validator signs one."""
+_SUBJECTS = {Fault.TWO_LEAVES: "leaf", Fault.TWO_COMMITMENTS: "commitment", Fault.TWO_RECEIPTS: "subject"}
+"""What a statement of each kind is about, by its field."""
+Signed = TypeVar("Signed", SignedLeaf, SignedScoreCommitment, Statement)
+"""What a member signs at most once in a round; a statement here is a receipt."""
+_Key = TypeVar("_Key")
+UNSIGNED: Final = bytes(SIGNATURE_BYTES)
+_Item = TypeVar("_Item")
+
+
+@dataclass(slots=True)
+class Notebook:
+    """The pieces of round `view.round`, as one node has verified them.
+
+    `certificates` maps committee index and transcript to a signature over it, `receipts` relayer and index to
+    a receipt, `conflicts` fault and signer to two contradicting statements. `rooted` are the leaves under the
+    seal's root, even if a signature among them is invalid; `sealed` are the same leaves if all signatures are
+    valid. `opened` is the round's secure sum, once this node has opened it.
+    """
+
+    config: FederationConfig
+    view: FederationState
+    leaves: dict[int, SignedLeaf] = field(default_factory=dict)
+    sealed: tuple[SignedLeaf, ...] | None = None
+    rooted: tuple[SignedLeaf, ...] | None = None
+    openings: dict[int, Opening] = field(default_factory=dict)
+    commitments: dict[int, SignedScoreCommitment] = field(default_factory=dict)
+    scored: tuple[SignedScoreCommitment, ...] | None = None
+    reveals: dict[int, ScoreVector] = field(default_factory=dict)
+    certificates: dict[int, dict[bytes, bytes]] = field(default_factory=dict)
+    receipts: dict[tuple[int, int], Statement] = field(default_factory=dict)
+    conflicts: dict[tuple[Fault, int], TwoStatements] = field(default_factory=dict)
+    opened: OpenedSum | None = None
+    _waiting: dict[int, dict[RoundEvidence, None]] = field(default_factory=dict)
+
+    def follow(self, view: FederationState) -> None:
+        """Set the ledger's new state, after new events or a change of branch, and check every piece again."""
+        pieces = tuple(self._pieces())
+        self.view = view
+        self.sealed = self.rooted = self.scored = None
+        self.openings, self.commitments, self.reveals = {}, {}, {}
+        for piece in pieces:
+            self._take_in(piece)
+        self._judge_waiting()
+
+    def merge(self, fragment: RoundEvidence, sender: int) -> None:
+        """Add the pieces that pass the checks; keep those that may pass later; drop the others."""
+        if not self._belongs(fragment):
+            return
+        known = (self.sealed, self.scored)
+        self._take_in(fragment)
+        if not self._settled(fragment):
+            self._keep(fragment, sender)
+        if known != (self.sealed, self.scored):
+            self._judge_waiting()
+
+    def take_certificate(self, statement: Statement) -> None:
+        """Add a validator's signature over a transcript if it is valid."""
+        signer, subject = statement.signer, statement.subject
+        if statement.round != self.view.round or signer not in self.view.active_validators:
+            return
+        known = self.certificates.setdefault(signer, {})
+        digest = certificate_digest(self.view.federation, statement.round, subject)
+        if subject not in known and self._has_signed(signer, digest, statement.signature):
+            known[subject] = statement.signature
+            if len(known) > MAX_SUBJECTS:  # the oldest: disputes make honest validators sign again
+                del known[next(iter(known))]
+
+    def take_receipt(self, statement: Statement) -> None:
+        """Add a committee member's receipt for a leaf if its signature is valid."""
+        signer, index = statement.signer, statement.index
+        if signer in self.config.committee and index < len(self.view.members):
+            self._take(self.receipts, (signer, index), Fault.TWO_RECEIPTS, statement)
+
+    def signatures(self, subject: bytes) -> dict[int, bytes]:
+        """Return the signatures over a transcript by committee index, ascending."""
+        signers = sorted(self.certificates.keys() & set(self.view.active_validators))
+        return {s: self.certificates[s][subject] for s in signers if subject in self.certificates[s]}
+
+    def sealable(self) -> tuple[SignedLeaf, ...]:
+        """Return the leaves whose signatures last as long as the round can be sealed, by index."""
+        return tuple(item for item in _ascending(self.leaves) if item.deadline >= self.view.leaf_deadline)
+
+    def anchorable(self) -> RoundEvidence:
+        """Return the score commitments to anchor, with the reveals that the privacy mode adds to them."""
+        scores = self.fragment(commitments=_ascending(self.commitments), reveals=_ascending(self.reveals))
+        return mode_of(self.config).anchorable(self.config, scores)
+
+    def _is_signed(self, item: Signed) -> bool:
+        """Return whether the member that a leaf, score commitment or receipt names has signed it."""
+        return self._has_signed(_signer(item), digest_of(self.view, item), item.signature)
+
+    def effective_leaves(self) -> dict[int, bytes]:
+        """Return the leaf that counts per index: the forced one, else the sealed one if known here."""
+        leaves = {item.index: item.leaf for item in self.sealed or ()}
+        leaves.update({item.index: item.leaf for item in self.view.forced})
+        return leaves
+
+    def evidence(self) -> RoundEvidence:
+        """Return everything collected as one evidence document, in canonical order."""
+        commitments = self.scored if self.scored is not None else _ascending(self.commitments)
+        return RoundEvidence(
+            self.view.federation,
+            self.view.round,
+            self.view.opened_at,
+            self.sealed or (),
+            self.view.history if self.view.phase is not Phase.OPEN else (),
+            _ascending(self.openings),
+            commitments,
+            _ascending(self.reveals),
+            self.opened,
+        )
+
+    def fragment(
+        self,
+        leaves: tuple[SignedLeaf, ...] = (),
+        openings: tuple[Opening, ...] = (),
+        commitments: tuple[SignedScoreCommitment, ...] = (),
+        reveals: tuple[ScoreVector, ...] = (),
+    ) -> RoundEvidence:
+        """Return an evidence fragment of this round with these pieces."""
+        view = self.view
+        return RoundEvidence(
+            view.federation, view.round, view.opened_at, leaves, (), openings, commitments, reveals
+        )
+
+    def _pieces(self) -> Iterator[RoundEvidence]:
+        yield self.fragment(leaves=_ascending(self.leaves))
+        yield self.evidence()
+        yield self.fragment(commitments=_ascending(self.commitments))
+
+    def _belongs(self, fragment: RoundEvidence) -> bool:
+        """Return whether the fragment is of this round, on this branch, from members of this federation."""
+        view = self.view
+        here = (view.federation, view.round, view.opened_at)
+        return (
+            (fragment.federation, fragment.round, fragment.opened_at) == here
+            and all(item.index < len(view.members) for item in fragment.leaves)
+            and all(item.index in self.config.committee for item in fragment.commitments)
+        )
+
+    def _take_in(self, fragment: RoundEvidence) -> None:
+        self._take_leaves(fragment)
+        self._take_openings(fragment)
+        self._take_commitments(fragment)
+        self._take_reveals(fragment)
+
+    def _take_leaves(self, fragment: RoundEvidence) -> None:
+        view = self.view
+        for item in fragment.leaves:
+            self._take(self.leaves, item.index, Fault.TWO_LEAVES, item)
+        for leaves in (fragment.leaves, _ascending(self.leaves)):  # a relayer that died has shown no set
+            if view.seal is None or self.sealed is not None or len(leaves) != view.seal.n:
+                continue
+            if seal_root(self.config, self.fragment(leaves=leaves)) != view.seal.root:
+                continue
+            self.rooted = leaves
+            if all(map(self._is_signed, leaves)):
+                self.sealed = leaves
+
+    def _take_openings(self, fragment: RoundEvidence) -> None:
+        leaves = self.effective_leaves()
+        for opening in fragment.openings:
+            if leaves.get(opening.index) == opening.leaf(self.view.federation):
+                self.openings[opening.index] = opening
+
+    def _take_commitments(self, fragment: RoundEvidence) -> None:
+        view = self.view
+        if view.phase is Phase.OPEN:
+            return
+        for item in fragment.commitments:
+            self._take(self.commitments, item.index, Fault.TWO_COMMITMENTS, item)
+        for commitments in (fragment.commitments, _ascending(self.commitments)):
+            if view.phase is not Phase.SCORED or self.scored is not None or not commitments:
+                continue
+            rooted = score_root(self.config, self.fragment(commitments=commitments)) == view.score_root
+            if rooted and all(map(self._is_signed, commitments)):
+                self.scored, early, self.reveals = commitments, _ascending(self.reveals), {}
+                self._take_reveals(self.fragment(reveals=early))
+
+    def _take_reveals(self, fragment: RoundEvidence) -> None:
+        early = self.commitments.values() if mode_of(self.config).reveals_at_once else ()
+        commitments = {item.index: item.commitment for item in self.scored or early}
+        for reveal in fragment.reveals:
+            if len(reveal.scores) != self.config.capacity or reveal.index in self.view.discredited:
+                continue
+            if commitments.get(reveal.index) == reveal.commitment(self.view.federation):
+                self.reveals[reveal.index] = reveal
+
+    def _settled(self, fragment: RoundEvidence) -> bool:
+        """Return whether none of the fragment's pieces can pass a check later in this round."""
+        if (fragment.leaves or fragment.openings) and self.sealed is None:
+            return False
+        if (fragment.commitments or fragment.reveals) and self.scored is None:
+            return False
+        missing = any(opening.index not in self.openings for opening in fragment.openings)
+        return not missing or self.view.phase is Phase.SCORED
+
+    def _judge_waiting(self) -> None:
+        """Check the waiting fragments again; one that passes may allow the next to pass."""
+        waiting, self._waiting = self._waiting, {}
+        for sender, fragments in waiting.items():
+            for fragment in fragments:
+                self.merge(fragment, sender)
+
+    def _keep(self, fragment: RoundEvidence, sender: int) -> None:
+        """Store a fragment that cannot be checked yet; each sender has room for the newest MAX_WAITING."""
+        if sender >= len(self.view.members):
+            return
+        waiting = self._waiting.setdefault(sender, {})
+        waiting.pop(fragment, None)
+        waiting[fragment] = None
+        if len(waiting) > MAX_WAITING:
+            del waiting[next(iter(waiting))]
+
+    def _take(self, known: dict[_Key, Signed], key: _Key, fault: Fault, item: Signed) -> None:
+        """Keep a member's first statement of a kind, and the proof of the `fault` if it signs another."""
+        first, subject = known.get(key), _SUBJECTS[fault]
+        if item == first or not self._is_signed(item):
+            return
+        if first is None:
+            known[key] = item
+        elif getattr(first, subject) != getattr(item, subject):
+            self._accuse(fault, first, item)
+        elif isinstance(item, SignedLeaf) and item.deadline > first.deadline:
+            known[key] = item
+
+    def _accuse(self, fault: Fault, one: Signed, other: Signed) -> None:
+        """Keep the proof that a member has signed two different statements of one kind."""
+        about = self.view.sealed_transcript if fault is Fault.TWO_COMMITMENTS else self.view.opened_at
+        subjects = getattr(one, _SUBJECTS[fault]), getattr(other, _SUBJECTS[fault])
+        signatures = one.signature, other.signature
+        deadlines = getattr(one, "deadline", 0), getattr(other, "deadline", 0)
+        proof = TwoStatements(fault, self.view.round, one.index, about, subjects, signatures, deadlines)
+        self.conflicts.setdefault((fault, _signer(one)), proof)
+
+    def _has_signed(self, index: int, digest: bytes, signature: bytes) -> bool:
+        """Return whether the member at `index` has signed; anybody can send an invalid signature."""
+        try:
+            require_signer(digest, signature, self.view.members[index], "a statement")
+        except VerificationError:
+            return False
+        return True
+
+
+def digest_of(view: FederationState, item: Signed) -> bytes:
+    """Return what a member signs for a leaf, a score commitment or a receipt."""
+    place = view.federation, view.round, item.index
+    if isinstance(item, SignedLeaf):
+        return leaf_digest(*place, item.leaf, view.opened_at, item.deadline)
+    if isinstance(item, SignedScoreCommitment):
+        return score_commitment_digest(*place, item.commitment, view.sealed_transcript)
+    return receipt_digest(*place, item.subject, view.opened_at)
+
+
+def _signer(item: Signed) -> int:
+    return item.signer if isinstance(item, Statement) else item.index
+
+
+def _ascending(items: Mapping[int, _Item]) -> tuple[_Item, ...]:
+    return tuple(items[index] for index in sorted(items))

@@ -1,0 +1,142 @@
+"""Fetches bytes by hash, from this node or any peer, and checks them against the hash."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from ledgerfed.consensus import RoundInput, needed_shards, scheme_of
+from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
+from ledgerfed.node.rounds.archive import Archive
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.messages import ANYBODY, BLOB, SHORT_BYTES
+from ledgerfed.node.rounds.shards import Shards
+from ledgerfed.node.rounds.work import AtOnce, PendingError, Work
+from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.leaf import Opening
+
+if TYPE_CHECKING:
+    from ledgerfed.store.blobs import BlobStore
+    from ledgerfed.transport import InProcessTransport
+
+MAX_FETCHED_BYTES = 1 << 24
+"""The longest document whose hash can stand on the ledger."""
+
+
+class Fetcher:
+    """Fetches documents and payloads, and serves this node's; `archive` decodes those of certified rounds.
+
+    `shards` pulls the parts of large models and updates, as `work`.
+    """
+
+    def __init__(
+        self, chain: ChainView, transport: InProcessTransport, blobs: BlobStore, work: Work | None = None
+    ) -> None:
+        self._chain = chain
+        self._transport = transport
+        self._blobs = blobs
+        self.archive = Archive(self.fetch)
+        self.shards = Shards(chain, transport, blobs, work or AtOnce())
+        self._missed: dict[bytes, int] = {}
+        self._held: set[tuple[bytes, int]] = set()
+        self._named: dict[Opening, tuple[bytes, ...]] = {}
+
+    def begin_round(self) -> None:
+        """Forget which hashes nobody had, and which were here."""
+        self._missed, self._held, self._named = {}, set(), {}
+        self.shards.begin_round()
+
+    def fetch(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES) -> bytes:
+        """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them.
+
+        Bytes longer than `at_most` count as missing even if stored here, so that all nodes decide alike.
+        """
+        try:
+            data = self._blobs.get(digest)
+        except (NotFoundError, StoreError):  # a damaged file is replaced by what a peer has
+            pass
+        else:
+            if len(data) <= at_most:
+                return data
+            raise NotFoundError(f"{to_hex(digest)} has {len(data)} bytes, where {at_most} are allowed")
+        for peer, answer in self._transport.request_all(BLOB, digest + ANYBODY, self._chain.index):
+            data = self.ask(peer, BLOB, digest, at_most) if answer == digest else answer
+            if len(data) <= at_most and keccak(data) == digest:
+                self._blobs.put(data)
+                return data
+        raise NotFoundError(f"no peer has the bytes with the hash {to_hex(digest)}; wait for one that does")
+
+    def ask(self, peer: int, protocol: str, data: bytes, at_most: int) -> bytes:
+        """Return a peer's answer; nothing if the request fails or the answer exceeds `at_most` bytes."""
+        try:
+            answer = self._transport.request(peer, protocol, data, self._chain.index)
+        except LedgerFedError:
+            return b""
+        return answer if len(answer) <= at_most else b""
+
+    def has(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES) -> bool:
+        """Return whether this node has or can fetch the bytes with this hash; it asks peers once a block."""
+        if (digest, at_most) in self._held:
+            return True
+        if self._missed.get(digest) == self._chain.head:
+            return False
+        try:
+            self.fetch(digest, at_most)
+        except NotFoundError:
+            self._missed[digest] = self._chain.head
+            return False
+        self._held.add((digest, at_most))
+        return True
+
+    def has_payload(self, digest: bytes) -> bool:
+        """Return whether the payload with this hash is here, within the configuration's size limit."""
+        return self.has(digest, self._chain.config.gates.max_payload_bytes)
+
+    def holds(self, opening: Opening) -> bool:
+        """Return whether an update is here: its payload, and the shards that it names, which are pulled."""
+        config, digest = self._chain.config, opening.update_hash
+        if not self.has_payload(digest):
+            return False
+        if not scheme_of(config).has_shards:
+            return True
+        if opening not in self._named:
+            self._named[opening] = needed_shards(config, opening, self.fetch(digest))
+            self.shards.loose.note(self._named[opening], self._chain.view.round)
+        return self.shards.has_all(self._named[opening], f"the update of node {opening.index}", opening.index)
+
+    def round_input(self, evidence: RoundEvidence, held: Iterable[bytes]) -> RoundInput:
+        """Return the input of `decide` for this evidence; NotFoundError: a document has not arrived yet.
+
+        PendingError: the shards of the base or the genesis model are being pulled; `holds` pulls updates'.
+        """
+        config, view = self._chain.config, self._chain.view
+        base = self.archive.base_model(view)
+        if scheme_of(config).has_shards:
+            has_first = self.shards.has_all(config.genesis_model().shards, "the first model")
+            if not (self.shards.has_all(base.shards, "the model") and has_first):
+                raise PendingError("the model has not arrived yet")
+        return RoundInput(
+            config,
+            base,
+            self.archive.reputations(config, view),
+            evidence,
+            {digest: self.fetch(digest, config.gates.max_payload_bytes) for digest in held},
+            self.archive.history(config, view),
+            view.faulted,
+            self.archive.earlier_models(config, view),
+            view.contract,
+            view.batch_of(view.round),
+            view.epoch.holders,
+            self.archive.last(view),
+            self.shards.get,
+        )
+
+    def serve_blob(self, _sender: int, question: bytes) -> bytes:
+        """Return the answer to a `blob` request (`node.rounds.messages`)."""
+        digest, to_all = question[:32], question[32:] == ANYBODY
+        try:
+            is_long = to_all and (self._blobs.size(digest) or 0) > SHORT_BYTES
+            return digest if is_long else self._blobs.get(digest)
+        except LedgerFedError:
+            return b""

@@ -1,0 +1,80 @@
+"""The messages between nodes.
+
+Rules:
+- everything that may become evidence (leaves, openings, commitments, reveals) is sent as a fragment of the
+  round's evidence document, so there is one format and one merge; a relayer's proposal is the whole document;
+- a `payload` message is the payload of the sender's opened leaf, so that nobody has to request it;
+- documents, and payloads that a node has missed, are requested by hash (`blob`); the answer is the bytes or
+  nothing. With ANYBODY after the hash the request goes to all peers at once: a peer that has more than
+  SHORT_BYTES answers with the hash alone, and one such peer is then asked for the bytes;
+- a `word` request holds the ledger's transcript as the asker sees it. A peer that sees the same transcript
+  answers with what it knows that the asker has signed in this round: a fragment, then receipts and
+  certificates, one a line;
+- a `held` request names a round by the transcript at which it opened; the answer is the validator's evidence
+  of that round, once its leaves are sealed;
+- a `settled` message is the 32-byte transcript that is final on the sending validator's chain
+  (`node.rounds.witnesses`);
+- a `statement` message is the hash of the member's statement and a secret, which together hash to the salt of
+  its opened leaf (`node.rounds.statements`);
+- a `bulletin` message is a member's federation file (`membership.announcements`), a `ballot` message its
+  votes (`membership.ballot_box`), and an `inquiry` asks the others to publish both again;
+- with hidden updates, a `share` request is a `ShareRequest`, and the answer the holder's share under HPKE. A
+  `vote` message is a holder's signature of a roster, and a `part` message its share of the sum;
+- the shards of models and updates are requested as `blob`s (`node.rounds.shards`), and a `pace` message
+  says how long the sender's training and scoring take (`node.rounds.pacing`);
+- an `attendance` message says in one word whether the sender can send an update
+  (`runtime.health.attendance`);
+- a `refit` message is the transcript at which the round opened that the sender asks for;
+- a receipt and a certificate signature are each a `Statement`, in the bytes below.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ledgerfed.protocol.document import Document
+from ledgerfed.protocol.hashing import Hash, MemberIndex, Signature, require_range
+from ledgerfed.transport.in_process import ASIDE
+
+EVIDENCE, PROPOSAL, RECEIPT, SIGNATURE = "evidence", "proposal", "receipt", "signature"
+PAYLOAD = "payload"
+TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
+"""The topics a node subscribes to, processed in this order: an opening must come before its payload."""
+SETTLED = "settled"
+STATEMENT = "statement"
+BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
+PACE, ATTENDANCE, REFIT = f"{ASIDE}pace", f"{ASIDE}attendance", f"{ASIDE}refit"
+BLOB, WORD, HELD = "blob", "word", "held"
+SHARE, VOTE, PART = "share", "vote", "part"
+ANYBODY = b"?"
+SHORT_BYTES = 2048
+
+
+@dataclass(frozen=True, slots=True)
+class Statement(Document):
+    """A signature by the member `signer` over a leaf (receipt) or a transcript (certificate), 32 bytes.
+
+    `index` is the member whose leaf a receipt acknowledges; for a certificate it equals the signer.
+    """
+
+    round: int
+    signer: int
+    index: int
+    subject: Hash
+    signature: Signature
+
+    def __post_init__(self) -> None:
+        require_range("the round of a statement", self.round, 1, (1 << 32) - 1)
+        require_range("the signer of a statement", self.signer, 0, (1 << 20) - 1)
+        require_range("the index of a statement", self.index, 0, (1 << 20) - 1)
+
+
+@dataclass(frozen=True, slots=True)
+class ShareRequest(Document):
+    """Holder `index` asks the `wanted` members for its shares, under a `key` signed for these `terms`."""
+
+    index: MemberIndex
+    terms: Hash
+    key: Hash
+    wanted: tuple[MemberIndex, ...]
+    signature: Signature

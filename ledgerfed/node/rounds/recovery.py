@@ -1,0 +1,230 @@
+"""Keeps a node that lost its journal, or part of it, from signing contradictory statements.
+
+A node whose directory is lost, restored from a backup, or reset to a snapshot could sign another statement
+than before, and be expelled for it. So it signs nothing new in a round of which its journal may lack
+something. It repeats what the journal holds: an update that was committed is still opened.
+
+Rules:
+- a node that starts signs nothing new before f + 1 validators have told it what its key has signed in this
+  round: one of them is honest. They count if they see the same transcript on the ledger, so that neither they
+  nor the node's own chain endpoint are behind, and if they have read all messages that the node sent them. No
+  answer does not count. The first nodes of a new federation are told that there is nothing, and begin at
+  once;
+- it asks again in an epoch that is not confirmed: the chain endpoint may have made it up
+  (`node.rounds.witnesses`);
+- it signs nothing new in a round in which it has signed something that its journal lacks: a leaf, a receipt,
+  scores or a certificate;
+- if its journal also lacks its update in the last certified round, or comes from a backup, it signs nothing
+  new in the current round, whatever the peers answer; then it goes on;
+- if the chain was restored from the backup too, rounds are repeated in which the node may have signed. It
+  signs nothing until one was certified without it: from then on the history differs from the lost one.
+  Where no round is certified without it, it sits out the next round instead: the others have given the
+  blocks back up to the last round that they saw begin;
+- an upgrade does not make it sit out again (`node.rounds.restore_mark`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.node.rounds.archive import Archive
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.inbox import Inbox
+from ledgerfed.node.rounds.messages import WORD, Statement
+from ledgerfed.node.rounds.publishing import Publisher
+from ledgerfed.node.rounds.relayer import acknowledged
+from ledgerfed.node.rounds.reporting import IN_DOUBT, SIT_OUT, Reporter
+from ledgerfed.node.rounds.restore_mark import restored_here
+from ledgerfed.node.rounds.signing import Signing
+from ledgerfed.node.rounds.trainer import COMMIT, SEEN
+from ledgerfed.node.rounds.validator import SCORES, SIGNED
+from ledgerfed.node.rounds.witnesses import Witnesses
+from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.quorum import quorum
+from ledgerfed.protocol.update import Exchange
+
+if TYPE_CHECKING:
+    from ledgerfed.node.rounds.context import NodeContext
+    from ledgerfed.store.journal import Restored
+    from ledgerfed.transport import InProcessTransport
+
+
+class Recovery:
+    """Finds out what the node's key has signed in this round, from its journal and its peers.
+
+    `sits_out`: the node stays silent until another round begins, whoever answers.
+    """
+
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        signing: Signing,
+        publisher: Publisher,
+        archive: Archive,
+        reporter: Reporter,
+        transport: InProcessTransport,
+        witnesses: Witnesses,
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._signing = signing
+        self._publisher = publisher
+        self._archive = archive
+        self._reporter = reporter
+        self._transport = transport
+        self._witnesses = witnesses
+        self.sits_out = False
+        self._asked_in: int | None = None
+        self._unsure_in: bytes | None = None
+        self._restored: Restored | None = None
+        self._transport.serve(self._chain.index, WORD, self._show)
+
+    @classmethod
+    def of(cls, node: NodeContext, witnesses: Witnesses) -> Recovery:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            signing=node.signing,
+            publisher=node.publisher,
+            archive=node.archive,
+            reporter=node.reporter,
+            transport=node.ports.transport,
+            witnesses=witnesses,
+        )
+
+    def check(self) -> None:
+        """Set `silent` while the key may have signed something in this round that the journal lacks."""
+        opened_at = self._chain.view.opened_at
+        if self._unsure_in is None or not self._witnesses.confirm_epoch():
+            if not self._have_peers_answered():
+                self._signing.silent, self.sits_out = True, False
+                return
+            self._witnesses.remember()
+        if self._unsure_in is None:
+            self._unsure_in = opened_at if self._has_forgotten_an_update() else EMPTY
+            mark = self._signing.restored()
+            self._restored = mark and restored_here(self._chain, self._signing.journal, mark)
+        committed = self._signing.recalled(COMMIT, opened_at) is not None
+        self._signing.silent = self.sits_out = (
+            any(self._signing.recalled(step, about) is None for step, about in self._signed())
+            or self._may_replay_rounds()
+            or (opened_at == self._unsure_in and not committed)
+        )
+        if not self.sits_out:
+            self._reporter.unhindered(IN_DOUBT)
+            return
+        until = "with the next"
+        if self._restored is not None and self._restored.with_chain and self._may_replay_rounds():
+            until = f"once the others have certified a round after round {self._restored.round}"
+            if self._is_indispensable():
+                until = f"after round {self._restored.round + 1}"
+        what = f"this node's directory may lack what it has signed in this round; it goes on {until}"
+        self._reporter.hindered(IN_DOUBT, what)
+        self._reporter.note(SIT_OUT, what, opened_at)
+
+    def _signed(self) -> Iterator[tuple[str, bytes]]:
+        """Yield journal step and transcript of everything this key is known to have signed in the round."""
+        own, view, notebook = self._chain.index, self._chain.view, self._inbox.notebook
+        if own in notebook.leaves:
+            yield COMMIT, view.opened_at
+        if own in notebook.commitments:
+            yield SCORES, view.sealed_transcript
+        for signer, index in notebook.receipts:
+            if signer == own:
+                yield acknowledged(index), view.opened_at
+        for subject in notebook.certificates.get(own, ()):
+            yield SIGNED, subject
+
+    def _may_replay_rounds(self) -> bool:
+        """Return whether the node may have signed in this round before it was restored from a backup."""
+        view, restored = self._chain.view, self._restored
+        if restored is None:
+            return False
+        if restored.with_chain and self._is_indispensable():
+            return view.round <= restored.round + 1
+        certified = view.certified[-1].round if view.certified else 0
+        return view.round <= restored.round or (restored.with_chain and certified <= restored.round)
+
+    def _is_indispensable(self) -> bool:
+        """Return whether every round needs this member's signature, or its update."""
+        epoch, index = self._chain.view.epoch, self._chain.index
+        others = [member for member in epoch.present if member != index]
+        can_certify = quorum(epoch.committee).is_met(others) and epoch.enough_updates.is_met(others)
+        return not can_certify or self._chain.config.exchange is Exchange.SUM
+
+    def _has_forgotten_an_update(self) -> bool:
+        """Return whether the journal lacks, or may lack, this node's update in the last certified round."""
+        for done in self._chain.view.certified[-1:]:
+            steps = (SEEN, COMMIT)  # a journal of the first release has only the second
+            if any(self._signing.recalled(step, done.opened_at, done.round) is not None for step in steps):
+                return False
+            try:
+                verdicts = self._archive.manifest(done.manifest).verdicts
+            except NotFoundError:
+                return True
+            return (
+                self._chain.index < len(verdicts) and verdicts[self._chain.index].reason is not Reason.ABSENT
+            )
+        return False
+
+    def _have_peers_answered(self) -> bool:
+        """Ask all others what this key has signed; return whether enough validators have answered."""
+        question = self._chain.view.transcript
+        answered = {
+            peer
+            for peer, answer in self._transport.request_all(WORD, question, self._chain.index)
+            if self._take(peer, answer)
+        }
+        missing = self._witnesses.missing(answered)
+        if not missing:
+            self._asked_in = None
+            return True
+        if self._asked_in is None:
+            self._asked_in = self._chain.head
+        if self._chain.head > self._asked_in:
+            self._reporter.note(
+                "wait",
+                f"{missing} more validators must tell this node what it has signed in this round, before it "
+                "signs anything new",
+            )
+        if self._chain.head > self._asked_in + self._chain.config.windows.commit // 4:
+            self._witnesses.warn("this node signs nothing")
+        return False
+
+    def _take(self, peer: int, answer: bytes) -> bool:
+        """Add a peer's answer to the notebook; return whether it is valid."""
+        notebook = self._inbox.notebook
+        if len(answer) > self._inbox.max_evidence_bytes():
+            return False
+        try:
+            fragment, *statements = answer.split(b"\n")
+            notebook.merge(RoundEvidence.from_bytes(fragment), peer)
+            for statement in map(Statement.from_bytes, statements):
+                notebook.take_receipt(statement)
+                notebook.take_certificate(statement)
+        except InvalidValueError:
+            return False
+        return True
+
+    def _show(self, asker: int, transcript: bytes) -> bytes:
+        """Answer a starting peer with what it has signed this round, once all its messages are read."""
+        self._publisher.repeat_for(asker)
+        with self._inbox.reading:
+            notebook = self._inbox.notebook
+            if transcript != notebook.view.transcript or self._transport.has_unread(asker, self._chain.index):
+                return b""
+            leaf, commitment = notebook.leaves.get(asker), notebook.commitments.get(asker)
+            said = notebook.fragment(
+                leaves=(leaf,) if leaf else (), commitments=(commitment,) if commitment else ()
+            )
+            receipts = [item for item in tuple(notebook.receipts.values()) if item.signer == asker]
+            signed = dict(notebook.certificates.get(asker, {}))
+        certificates = [Statement(said.round, asker, asker, *item) for item in signed.items()]
+        statements = [item.to_bytes() for item in (*receipts, *certificates)]
+        return b"\n".join([said.to_bytes(), *statements])

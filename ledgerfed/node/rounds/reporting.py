@@ -1,0 +1,126 @@
+"""Reports what a node has done, and counts it, so that the node knows whether it is idle."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TypeVar
+
+from ledgerfed.ledger.transactions import MinedTransaction
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.training.task import Awaited
+
+EVER = "ever"
+TOLD_EVERY = 1_000
+"""After so many series, a few seconds of work, a node says how far it is."""
+NO_UPDATE, SIT_OUT, OLD_ROWS = "no update", "sit out", "old rows"
+"""The steps that say: the member may send nothing; its update has failed; its data cannot be read."""
+IN_DOUBT, ALL_SPENT = "in doubt", "all spent"
+"""After a restore: the node signs nothing in this round; its values may all have been in a sum."""
+TERMS = "terms"
+"""The terms in force disclose more than the member has accepted."""
+HELD_BACK = "held back"
+"""The member sends updates, but not with all its cases."""
+_T = TypeVar("_T")
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """One thing that a node has done, for logs and displays: the step's name and details.
+
+    `study` is the name of its study, empty for the rounds of a node's own contract.
+    """
+
+    round: int
+    index: int
+    step: str
+    detail: str = ""
+    gas: int = 0
+    study: str = ""
+
+
+class Reporter:
+    """Passes each step of a node to `on_progress`; `actions_taken` counts `reports` and published messages.
+
+    `repeats` are those of the messages that were published before.
+    `hindrances` has what keeps the node from sending updates now, each with its first round and the reason.
+    Whoever finds one gone calls `unhindered`; SIT_OUT lasts until the node has committed again.
+    """
+
+    def __init__(self, chain: ChainView, on_progress: Callable[[Progress], None]) -> None:
+        self._chain = chain
+        self._on_progress = on_progress
+        self.actions_taken = self.reports = self.repeats = 0
+        self.hindrances: dict[str, tuple[int, str]] = {}
+        self._noted: dict[tuple[str, str], object] = {}
+        self._queued: deque[tuple[str, str]] = deque()
+
+    @property
+    def sits_out(self) -> dict[str, object] | None:
+        """The `round` in which the node sent no update and `why`, or None. It `waits` if that is no fault."""
+        for kind in (TERMS, NO_UPDATE, IN_DOUBT, SIT_OUT):
+            if kind in self.hindrances:
+                number, why = self.hindrances[kind]
+                if not isinstance(why, Awaited):
+                    return {"round": number, "why": why}
+                if ALL_SPENT in self.hindrances:
+                    return {"round": number, "why": f"{self.hindrances[ALL_SPENT][1]}; {why}"}
+                return {"round": number, "why": why, "waits": True}
+        return None
+
+    def hindered(self, kind: str, why: str) -> None:
+        """Remember a hindrance, without a report."""
+        self.hindrances[kind] = self.hindrances.get(kind, (self._chain.view.round,))[0], why
+
+    def unhindered(self, kind: str) -> None:
+        """Forget a hindrance."""
+        self.hindrances.pop(kind, None)
+
+    def begin_round(self) -> None:
+        """Let obstacles be reported again, except those that are reported once EVER."""
+        self._noted = {said: when for said, when in self._noted.items() if when is EVER}
+
+    def report(self, step: str, detail: str = "", gas: int = 0, round_number: int | None = None) -> None:
+        """Report to `on_progress` what this node has done, by default in this round."""
+        self.actions_taken += 1
+        self.reports += 1
+        progress = Progress(round_number or self._chain.view.round, self._chain.index, step, detail, gas)
+        if step in (NO_UPDATE, OLD_ROWS):
+            self.hindered(step, detail)
+        elif step == SIT_OUT and IN_DOUBT not in self.hindrances:
+            self.hindrances[SIT_OUT] = progress.round, detail
+        elif step == "commit":
+            self.unhindered(SIT_OUT)
+        self._on_progress(progress)
+
+    def queue(self, step: str, detail: str) -> None:
+        """Leave a report for `report_queued`; only this may be called from other threads than the agent's."""
+        self._queued.append((step, detail))
+
+    def report_queued(self) -> None:
+        while self._queued:
+            self.report(*self._queued.popleft())
+
+    def note(self, step: str, detail: str, once_in: object = None) -> None:
+        """Report an obstacle once per block, or `once_in` a round (its transcript) or EVER.
+
+        Otherwise a waiting node would count as busy.
+        """
+        if step == NO_UPDATE:  # it may hold again, long after it was reported
+            self.hindered(step, detail)
+        when = self._chain.head if once_in is None else once_in
+        if self._noted.get((step, detail)) != when:
+            self._noted[step, detail] = when
+            self.report(step, detail)
+
+    def counted(self, what: str, series: Sequence[_T]) -> Iterator[_T]:
+        """Yield each of the series; of many, report the progress of the work that `what` names."""
+        for done, one in enumerate(series):
+            if done and not done % TOLD_EVERY:
+                self.report("note", f"{what}: {done} of {len(series)}")
+            yield one
+
+    def sent(self, step: str, mined: MinedTransaction) -> None:
+        """Report a mined transaction with its block and gas."""
+        self.report(step, f"block {mined.block_number}", mined.gas_used)

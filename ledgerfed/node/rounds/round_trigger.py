@@ -1,0 +1,111 @@
+"""Decides whether a node takes part in a round, and when it asks for another one: only if there is news.
+
+Rules (ADR 24):
+- the node's task says what is news, such as new rows (`node.rounds.task`); a node that may send no update
+  takes no part;
+- a node with news publishes its leaf; one without joins in once f + 1 others have published theirs in this
+  round, so that f hostile members cannot make the others spend gas;
+- since contract 3, a round that nobody sealed in time is idle: leaves wait in it until it can be sealed.
+
+On earlier contracts such a round must be aborted first. So must one in which a restored node may not sign:
+- it stays open until a node has news. That node aborts it, so that the next round begins with a full window;
+  the same news does so once;
+- if more than f members had published leaves, the round failed for another reason: it is repeated after a
+  pause that grows with each failure;
+- an announced epoch begins between two rounds, so it is a reason to abort an idle one.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.inbox import Inbox
+from ledgerfed.node.rounds.reporting import EVER, NO_UPDATE, Reporter
+from ledgerfed.node.rounds.signing import Signing
+from ledgerfed.node.rounds.task import NodeTask
+from ledgerfed.node.rounds.trainer import COMMIT
+from ledgerfed.protocol.quorum import Threshold, at_least
+
+LONGEST_PAUSE: Final = 16
+"""The longest pause between two attempts, in commit windows, while too few members take part."""
+
+
+class News:
+    """Acts on the news of a node's task, and on the leaves of the others."""
+
+    def __init__(
+        self, chain: ChainView, inbox: Inbox, signing: Signing, reporter: Reporter, task: NodeTask
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._signing = signing
+        self._reporter = reporter
+        self._task = task
+        self._found: tuple[bytes, object] | None = None
+        self._reason_since: tuple[bytes, int] | None = None
+
+    @classmethod
+    def of(cls, node: NodeContext, task: NodeTask) -> News:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain, inbox=node.inbox, signing=node.signing, reporter=node.reporter, task=task
+        )
+
+    def joins(self) -> bool:
+        """Return whether the node takes part in the open round; once it has committed, it does."""
+        if self._signing.recalled(COMMIT, self._chain.view.opened_at) is not None or self._has_news():
+            return True
+        if not self._others_call() or not self._may_send():
+            return False
+        self._reporter.note("no news", self._task.without_news(), EVER)
+        return True
+
+    def occasion(self) -> object:
+        """Return a value that changes with further news, and when the others call for the round."""
+        return self._found, self._others_call()
+
+    def reopens(self) -> bool:
+        """Return whether the node now aborts a round that nobody sealed in time, because it has news.
+
+        One abort is enough, so nodes try one block after the other from when each found its reason.
+        """
+        chain = self._chain
+        opened_at, pause = chain.view.opened_at, self._pause()
+        if pause is None:
+            return False
+        if self._reason_since is None or self._reason_since[0] != opened_at:
+            self._reason_since = opened_at, chain.head
+        return chain.head >= self._reason_since[1] + pause + chain.index
+
+    def _pause(self) -> int | None:
+        """Return how many blocks to wait before the round is aborted; None if there is no reason to."""
+        view = self._chain.view
+        if view.next_epoch is not None or (self._has_news() and self._came_in_this_round()):
+            return 0
+        if not self._callers().is_met(self._inbox.notebook.leaves):
+            return None
+        failed = view.round - 1 - (view.certified[-1].round if view.certified else 0)
+        return view.window * min(failed, LONGEST_PAUSE)
+
+    def _callers(self) -> Threshold[int]:
+        """Return the threshold of members whose leaves call for a round: one of them is honest."""
+        return at_least(self._chain.config.faults + 1, range(len(self._chain.view.members)))
+
+    def _others_call(self) -> bool:
+        return self._callers().without([self._chain.index]).is_met(self._inbox.notebook.leaves)
+
+    def _has_news(self) -> bool:
+        news = self._task.news() if self._may_send() else None
+        if news is not None and (self._found is None or self._found[1] != news):
+            self._found = self._chain.view.opened_at, news
+        return news is not None
+
+    def _may_send(self) -> bool:
+        if may_send := self._task.may_send():
+            self._reporter.unhindered(NO_UPDATE)
+        return may_send
+
+    def _came_in_this_round(self) -> bool:
+        return self._found is not None and self._found[0] == self._chain.view.opened_at

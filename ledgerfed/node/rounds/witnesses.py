@@ -1,0 +1,226 @@
+"""Checks that other members see the same history as this node's chain endpoint (ADR 35).
+
+A dishonest endpoint can make up blocks, and no member's signature protects a seal or an epoch. So the node
+acts on them only after f + 1 validators, itself not counted, have published that they see the same: one of
+them is honest.
+
+Rules:
+- once a round, each validator publishes the transcript that is final on its chain: that of the sealed set
+  when the force window is over, and the one with which the next epoch begins, before it does;
+- the validators that count are those of the last epoch that was confirmed, whatever the endpoint lists. The
+  journal records which epochs were. At first they are those listed in a federation file;
+- of three validators, both others confirm a seal. One confirms an epoch, which may replace the other;
+- a report counts for the key that made it, and not for a key that replaces it;
+- a node that was away when an epoch began asks its peers for the transcript that they see now
+  (`node.rounds.recovery`). If too few of its validators are left, their signatures under the transcript with
+  which the next epoch began count in their place, whoever passes them on (`membership.announcements`).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Collection
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.errors import ConfigurationError, shown_url
+from ledgerfed.membership.federation_file import Validators
+from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.inbox import Inbox
+from ledgerfed.node.rounds.messages import SETTLED
+from ledgerfed.node.rounds.publishing import Publisher
+from ledgerfed.node.rounds.reporting import Reporter
+from ledgerfed.node.rounds.signing import Signing
+from ledgerfed.node.rounds.timing import Timing
+from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.quorum import Threshold, one_honest, quorum
+from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.epochs import Epoch
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.transition import EpochOpening
+
+if TYPE_CHECKING:
+    from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.node.rounds.context import NodeContext
+    from ledgerfed.transport import InProcessTransport
+
+SURE: Final = "sure of epoch"
+"""The journal step that says that an epoch was confirmed."""
+MAX_KEPT: Final = 4
+"""Transcripts kept per validator: an honest one publishes one or two a round."""
+
+
+class Witnesses:
+    """Collects which transcripts the validators confirm.
+
+    `named` are the validators listed in the federation files that people gave to this node. If there are
+    none, it believes its endpoint about who founded the federation.
+    """
+
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        timing: Timing,
+        signing: Signing,
+        publisher: Publisher,
+        reporter: Reporter,
+        ledger: LedgerGateway,
+        transport: InProcessTransport,
+        named: Collection[Validators] = (),
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._timing = timing
+        self._signing = signing
+        self._publisher = publisher
+        self._reporter = reporter
+        self._ledger = ledger
+        self._transport = transport
+        self._named = frozenset(named)
+        self._heard: defaultdict[bytes, deque[bytes]] = defaultdict(partial(deque, maxlen=MAX_KEPT))
+
+    @classmethod
+    def of(cls, node: NodeContext, named: Collection[Validators]) -> Witnesses:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            timing=node.timing,
+            signing=node.signing,
+            publisher=node.publisher,
+            reporter=node.reporter,
+            ledger=node.ports.ledger,
+            transport=node.ports.transport,
+            named=named,
+        )
+
+    def listen(self) -> None:
+        """Record the transcripts that other validators publish as final, and since when a quorum has.
+
+        Messages from before the first read of the chain do not count: the network then knew the members from
+        the endpoint alone, not from `members`.
+        """
+        transport = self._transport
+        late = self._chain.view.end + self._chain.view.window // 8
+        transport.subscribe(SETTLED, self._chain.index)
+        for message in transport.receive(SETTLED, self._chain.index):
+            author = message.author(self.members())
+            if author and len(message.data) == len(EMPTY) and message.data not in self._heard[author]:
+                self._heard[author].append(message.data)
+                if message.data == self._chain.view.sealed_transcript and self._chain.head > late:
+                    self._publisher.repeat_for(message.sender)  # it was away, and has missed what others sent
+        if not self._is_quorum_here():
+            self._timing.quorum_since = self._chain.head
+
+    def _is_quorum_here(self) -> bool:
+        """Return whether enough validators, this node included, have published this round's seal, and then
+        opened their updates: one that did not may have been killed in between."""
+        sealed = self._chain.view.sealed_transcript
+        closed = self._inbox.notebook.effective_leaves().keys() - self._inbox.notebook.openings.keys()
+        here = self.seeing(sealed) - closed | {self._chain.index}
+        return quorum(self._chain.view.committee).without(self._chain.view.removed).is_met(here)
+
+    def publish_settled(self) -> None:
+        """Publish the transcript that is final on this validator's chain, if there is one now."""
+        transcript = settled_transcript(self._chain.view, self._chain.head)
+        if transcript != EMPTY and self._chain.is_validator:
+            self._publisher.publish_with_backoff(SETTLED, f"settled {transcript.hex()}", transcript)
+
+    def confirm(self, transcript: bytes) -> bool:
+        """Return whether enough validators have published this transcript as final."""
+        return self.missing(self.seeing(transcript)) == 0
+
+    def confirm_seal(self) -> bool:
+        """Return whether enough validators have published this round's sealed set as final."""
+        return self.of_seal().is_met(self.seeing(self._chain.view.sealed_transcript))
+
+    def of_seal(self) -> Threshold[int]:
+        """Return the threshold of other validators that must confirm a seal."""
+        others = frozenset(self._last_confirmed().committee) - {self._chain.index}
+        needs_all = self._chain.config.is_unanimous and self._last_confirmed() == self._chain.view.epoch
+        return Threshold(others, len(others) if needs_all else self.missing(()))
+
+    def seeing(self, transcript: bytes) -> set[int]:
+        """Return the validators that have published this transcript as final."""
+        keys = {key for key, heard in self._heard.items() if transcript in heard}
+        return {index for index, key in enumerate(self.members()) if key in keys} if keys else set()
+
+    def missing(self, agreeing: Collection[int]) -> int:
+        """Return how many more validators must confirm, if the members `agreeing` (by index) already do."""
+        others = one_honest(self._last_confirmed().committee).without([self._chain.index])
+        return others.missing(agreeing) if others.entitled else 0  # a committee of one has nobody to ask
+
+    def confirm_epoch(self) -> bool:
+        """Return whether enough validators confirm the epoch in force, now or earlier."""
+        epoch = self._chain.view.epoch
+        if not self._is_remembered(epoch) and self.confirm(epoch.transcript):
+            self.remember()
+        return self._is_remembered(epoch)
+
+    def remember(self) -> None:
+        """Write to the journal that enough validators confirm the epoch in force."""
+        epoch = self._chain.view.epoch
+        if not self._is_remembered(epoch):
+            self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
+
+    def follow_handovers(self, signers: Callable[[Epoch], Collection[int]]) -> None:
+        """Confirm epoch after epoch, while enough validators of the one before are among its `signers`."""
+        for epoch in self._chain.view.epochs[self._last_confirmed().number + 1 :]:
+            if self.missing(signers(epoch)):
+                return
+            self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
+
+    def trust(self, validators: Validators) -> None:
+        """Count a committee that this member has voted for as one that a federation file names."""
+        self._named |= {validators}
+
+    def members(self) -> tuple[bytes, ...]:
+        """Return the addresses by registry index. Until an epoch is confirmed, the previous validators
+        keep their places, so that their messages still count."""
+        last, own = self._last_confirmed(), self._chain.index
+        kept = {index: last.members[index] for index in last.committee if index != own}
+        return tuple(kept.get(index, address) for index, address in enumerate(self._chain.view.members))
+
+    def warn(self, what_waits: str, needed: int | None = None) -> None:
+        """Report once a round what waits until more validators confirm the chain, and the remedy."""
+        remedy, own = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
+        if self._last_confirmed() != self._chain.view.epoch:
+            remedy += ", or the federation file of now with --next if most validators were lost"
+        elif not self._chain.config.has_rounds:  # then nothing waits
+            return
+        self._reporter.note(
+            "unconfirmed",
+            f"{what_waits} until {needed or self.missing(())} other validators see the same as this node. "
+            f"Unless they are away, {own} shows another history than theirs: {remedy}",
+            self._chain.view.opened_at,
+        )
+
+    def _last_confirmed(self) -> Epoch:
+        """Return the newest epoch that was confirmed, or whose configuration and validators a file lists."""
+        epochs = self._chain.view.epochs
+        for epoch in reversed(epochs):
+            named = epoch.config_hash, tuple(epoch.members[index] for index in epoch.committee)
+            if named in self._named or self._is_remembered(epoch):
+                return epoch
+        if self._named:
+            raise ConfigurationError(
+                f"{self._ledger.endpoint} shows no epoch with the rules and validators of the "
+                "federation file; name another chain endpoint with --rpc, or ask for the file as it is now"
+            )
+        return epochs[0]
+
+    def _is_remembered(self, epoch: Epoch) -> bool:
+        return self._signing.recalled(SURE, epoch.transcript, epoch.round) == epoch.transcript
+
+
+def settled_transcript(view: FederationState, head: int) -> bytes:
+    """Return the final transcript that members act on next: that of the sealed set, or the one with which
+    an announced epoch begins. EMPTY if none is final at block `head`."""
+    if view.phase is not Phase.SCORED and head < view.end:
+        return EMPTY
+    if view.phase is not Phase.OPEN:
+        return view.sealed_transcript
+    if view.due and view.next_epoch is not None:
+        return EpochOpening(view.round, view.epoch.number + 1, view.next_epoch.hash()).after(view.transcript)
+    return EMPTY

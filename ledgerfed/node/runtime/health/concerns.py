@@ -1,0 +1,480 @@
+"""What holds a federation up now, or waits for somebody, as sentences with remedies.
+
+Health, metrics, the dashboard and `ledgerfed status` all show what `concerns_in` returns.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from pathlib import Path
+from shutil import disk_usage
+from typing import Any, Final
+
+from ledgerfed.display.remedies import in_study
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.ballot_box import in_words, open_motions
+from ledgerfed.membership.consent import open_offers
+from ledgerfed.membership.studies.policy import read_policy
+from ledgerfed.node.runtime.chain.watch import ChainSight
+from ledgerfed.node.runtime.health.standing import (
+    Abort,
+    Attends,
+    LedgerSummary,
+    NodeSight,
+    RosterSummary,
+    Turnout,
+    read_sight,
+)
+from ledgerfed.node.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
+from ledgerfed.node.runtime.studies.choosing import is_bare
+from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
+from ledgerfed.node.runtime.studies.overview import DAMAGED, StudySummary, study_overview
+from ledgerfed.protocol.quorum import at_least
+from ledgerfed.protocol.replay.words import Names, namer
+from ledgerfed.store.names import read_names
+from ledgerfed.store.study_folders import is_study, study_folders
+from ledgerfed.transport import peers_note
+
+NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
+RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
+TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
+NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
+STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
+LINK_FAILS: Final = "link-fails"
+POLICY_DAMAGED: Final = "policy-damaged"
+FAILED_IN_A_ROW: Final = 2
+"""One round may fail by accident; so many in a row stop the federation."""
+FULL_BYTES: Final = 1 << 18
+"""With less room than this, the documents of a round do not fit."""
+TITLES: Final = {
+    DISK_FULL: "The disk of this directory is full.",
+    NODE_STOPPED: "This member's node does not run.",
+    CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
+    LINK_FAILS: "This member's node cannot link to another node or a relay.",
+    QUORUM_MISSING: "Too few members are heard to certify a round.",
+    RULES_MISSING: "This member's node cannot follow the rules in force.",
+    TERMS_CHANGED: "New terms disclose more than this member has accepted.",
+    POLICY_DAMAGED: "This site's policy cannot be read.",
+    TOO_FEW_UPDATES: "Too few members send an update for a round to be certified.",
+    ROUNDS_ABORT: "Rounds were given up since the last certified one.",
+    MEMBERS_SIT_OUT: "Members send no update.",
+    NODE_SITS_OUT: "This member sends no update.",
+    DATA_UNREADABLE: "This member's node cannot read its data, and goes on with what it read before.",
+    CHANGE_WAITS: "A change of members or rules waits.",
+    STUDY_FAILS: "A study fails at this site.",
+    STUDY_HELD_UP: "A study certifies no rounds.",
+    STUDY_WAITS: "A proposed study waits for this site's answer.",
+}
+"""Each kind of concern in a sentence that names nobody."""
+_ABSENCES: Final = {
+    Attends.HELD: "the node holds its update back",
+    Attends.RESTORED: "restored from a backup, and silent in this round",
+    Attends.SPENT: "restored from a backup, so earlier values count as spent",
+    Attends.OLD_DATA: "the node cannot read its data, and so has no new observations",
+    Attends.WAITING: "no new batch",
+}
+_FAILURES: Final = {
+    "open": "too few updates came for a seal",
+    "sealed": "too few of the committee scored in time",
+    "scored": "too few of the committee signed the same result in time",
+    "disputed": "a dispute left too few on the committee",
+}
+_OF_ROUNDS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT, NODE_SITS_OUT)
+"""These do not concern a consortium without a root study, which has no rounds."""
+_ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
+
+
+@dataclass(frozen=True, slots=True)
+class Concern:
+    """Something that an operator should know: its `kind` for programs, `what` it is, and its `remedy`.
+
+    One that `stops` keeps rounds from being certified, or this member out of them. It may name
+    `members` and `rounds`, and hold `since` a Unix time.
+    """
+
+    kind: str
+    what: str
+    remedy: str
+    stops: bool = False
+    members: tuple[str, ...] = ()
+    rounds: tuple[int, ...] = ()
+    since: int | None = None
+
+
+def concerns_in(
+    home: Path,
+    chain: ChainSight | None = None,
+    standing: LedgerSummary | None = None,
+    *,
+    at_home: bool = True,
+    with_studies: bool = True,
+) -> tuple[Concern, ...]:
+    """Return the concerns of a directory now, the worst first.
+
+    `chain` and `standing` are what a server knows by itself, besides what the node has noted down. Why the
+    member sits out concerns its data, so it is told only `at_home`. A node's directory `with_studies` also
+    has the worst concern of each study.
+    """
+    if is_study(home):
+        found = _of_study(home, chain, standing, at_home=at_home)
+    else:
+        found = _of_contract(home, chain, standing, at_home=at_home)
+        found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
+        found += tuple(_for_reader(one, at_home) for one in _of_policy(home))
+    found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
+    if disk_usage(home).free >= FULL_BYTES:
+        return found
+    remedy = (
+        "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
+    )
+    return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
+
+
+def _of_study(
+    folder: Path, chain: ChainSight | None, standing: LedgerSummary | None, *, at_home: bool
+) -> tuple[Concern, ...]:
+    """Return the concerns of one study, with remedies that name it; none once it has ended here."""
+    condition, name = study_condition(folder), folder.resolve().name
+    if condition.state in (StudyState.ELSEWHERE, StudyState.LEFT, StudyState.CLOSED):
+        return ()
+    found = _of_contract(folder, chain, standing, at_home=at_home)
+    if condition.node_runs:
+        found = tuple(one for one in found if one.kind != NODE_STOPPED)
+    reason = condition.reason.rstrip(".")
+    if condition.state is StudyState.FAILED:
+        remedy = (
+            f"Mend that; the node tries again by itself. `ledgerfed study approve {name} TABLE` corrects "
+            "where your files are."
+        )
+        found += (
+            _for_reader(Concern(STUDY_FAILS, f"It fails here: {reason}.", remedy, stops=True), at_home),
+        )
+    elif condition.state is StudyState.PAUSED:
+        remedy = "Its results so far stay."
+        found = (Concern(STUDY_HELD_UP, f"It is paused: {reason}.", remedy, stops=True), *found)
+    return tuple(
+        replace(one, what=in_study(one.what, name), remedy=in_study(one.remedy, name)) for one in found
+    )
+
+
+def _of_studies(home: Path, *, at_home: bool) -> Iterator[Concern]:
+    """Yield the worst of each study. Only one that fails here `stops`: the node and the others go on."""
+    try:
+        studies = study_overview(home) if study_folders(home) else ()
+    except LedgerFedError as error:
+        yield _for_reader(
+            Concern(STUDY_FAILS, "The studies cannot be read.", f"{error}.", stops=True), at_home
+        )
+        return
+    for study in (one for one in studies if not one.is_root):
+        if (concern := _worst_of(study)) is not None:
+            yield _for_reader(concern, at_home)
+
+
+def _of_policy(home: Path) -> Iterator[Concern]:
+    try:
+        read_policy(home)
+    except LedgerFedError as error:
+        what = f"{TITLES[POLICY_DAMAGED]} No study is approved or declined, and none gets data."
+        yield Concern(POLICY_DAMAGED, what, f"{error}.", stops=True)
+
+
+def _worst_of(study: StudySummary) -> Concern | None:
+    named = f"The study {study.name!r}"
+    if study.state == DAMAGED:
+        return Concern(STUDY_FAILS, f"{named} is damaged here.", f"{study.detail}.", stops=True)
+    if study.waits is not None:
+        what = f"{named}, which {study.proposer} proposes, waits for this site's answer."
+        return Concern(STUDY_WAITS, what, f"`{study.waits}` says what it needs.", since=study.proposed_at)
+    own = _of_study(study.folder, None, None, at_home=True)
+    stopping = [one for one in own if one.stops and one.kind not in (NODE_STOPPED, CHAIN_AWAY)]
+    for one in stopping:
+        if one.kind == STUDY_FAILS:
+            return replace(one, what=f"{named}{one.what.removeprefix('It')}")
+    for one in stopping:
+        return replace(one, kind=STUDY_HELD_UP, what=f"{named} is held up. {one.what}", stops=False)
+    return None
+
+
+def _for_reader(concern: Concern, at_home: bool) -> Concern:
+    """Return a concern as it is `at_home`; elsewhere it names no study, file or reason."""
+    remedy = "`ledgerfed status` on its machine gives the reason."
+    return concern if at_home else Concern(concern.kind, TITLES[concern.kind], remedy, stops=concern.stops)
+
+
+def _of_contract(
+    home: Path, chain: ChainSight | None, standing: LedgerSummary | None, *, at_home: bool
+) -> tuple[Concern, ...]:
+    motions: list[dict[str, Any]] = []
+    unread: list[Concern] = []
+    try:
+        motions = open_motions(home)
+    except LedgerFedError as error:
+        unread.append(Concern(CHANGE_WAITS, "The votes here cannot be read.", f"{error}."))
+    node = read_sight(home)
+    terms = tuple(_terms(home))
+    of_federation = concerns(node, chain, standing, motions, name=namer(read_names(home)), now=time.time())
+    found = (*terms, *of_federation, *unread)
+    if node is not None and node.runs:
+        roster = None if node.standing is None else node.standing.roster
+        is_told = any(one.stops for one in terms) or (roster is not None and bool(roster.halted_by))
+        is_told |= node.standing is not None and node.standing.finish is not None
+        found += tuple(_of_this_member(node.note, at_home=at_home, is_told=is_told, is_needed=bool(roster)))
+    return tuple(one for one in found if one.kind not in _OF_ROUNDS) if is_bare(home) else found
+
+
+def concerns(
+    node: NodeSight | None,
+    chain: ChainSight | None,
+    standing: LedgerSummary | None,
+    motions: Sequence[Mapping[str, Any]],
+    name: Names,
+    now: float,
+) -> tuple[Concern, ...]:
+    """Return the concerns that follow from these facts; `node` is None where no node has run."""
+    found = []
+    if node is not None and not node.runs:
+        what = f"This member's node last ran {span(node.age)} ago."
+        found.append(Concern(NODE_STOPPED, what, "`ledgerfed up` starts it again.", stops=True))
+    live = node if node is not None and node.runs else None
+    for seen in (None if live is None else live.chain, chain):
+        if seen is not None and seen.is_away:
+            found.append(_chain_away(seen, now))
+            break
+    if live is not None and live.standing is not None:
+        roster = live.standing.roster
+        is_complete = live.standing.is_complete
+        if not is_complete:
+            found += [*_held_up(roster, live.away, name)] or _too_few(live.standing, live.away, name)
+        if live.obstacle:
+            remedy = "It asks the other members for them; if nobody has them, announce other rules."
+            what = f"This member's node cannot follow the rules in force: {live.obstacle}."
+            found.append(Concern(RULES_MISSING, what, remedy, stops=True))
+        is_explained = any(one.stops for one in found)
+        is_halted = roster is not None and bool(roster.halted_by)
+        if not is_complete and not is_halted:
+            found += _turnout(
+                live.standing, live.turnout, away=live.away, name=name, now=now, is_explained=is_explained
+            )
+    elif standing is not None:
+        found += _turnout(standing, None, away=frozenset(), name=name, now=now, is_explained=False)
+    noted = node.standing if node else None
+    is_note_newest = noted is not None and (live is not None or standing is None)
+    newest = noted if is_note_newest else standing
+    return (*found, *_changes(newest, motions))
+
+
+def span(seconds: float) -> str:
+    """Return a duration in its largest unit of which it has two."""
+    for unit, length in (("days", 86_400), ("hours", 3_600), ("minutes", 60)):
+        if seconds >= 2 * length:
+            return f"{int(seconds // length)} {unit}"
+    return f"{max(0, int(seconds))} s"
+
+
+def listed(members: Iterable[int], name: Names) -> str:
+    """Return the names of members, in registry order."""
+    return ", ".join(name(index) for index in sorted(members))
+
+
+def _chain_away(seen: ChainSight, now: float) -> Concern:
+    since = "yet" if seen.looked is None else f"for {span(now - seen.looked)}"
+    if seen.error or seen.looked is None or now - seen.looked > seen.patience:
+        what = f"The chain has not answered {since}"
+        if seen.error:
+            what += f": {seen.error}"
+    else:
+        what = f"The chain has made no block after {seen.block} for {span(now - seen.moved)}"
+    remedy = (
+        "Start the node or the validators that run it; rounds then go on by themselves. `ledgerfed status` "
+        "says who runs it, and what to do if that machine is lost."
+    )
+    return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
+
+
+def _held_up(roster: RosterSummary | None, away: frozenset[int], name: Names) -> Iterator[Concern]:
+    """Yield why an unfinished plan cannot go on with its fixed roster."""
+    if roster is None:
+        return
+    if roster.halted_by:
+        yield Concern(
+            TOO_FEW_UPDATES,
+            f"The plan is halted: {listed(roster.halted_by, name)} left without having agreed to a restart.",
+            "The results so far stay. The same sums over the others would show the leaver's figures, so none "
+            "follows; a further study needs a new federation.",
+            stops=True,
+            members=tuple(map(name, roster.halted_by)),
+        )
+    elif silent := away.intersection(roster.summands):
+        yield Concern(
+            QUORUM_MISSING,
+            f"Every sum needs all {len(roster.summands)} members of the roster. Not heard: "
+            f"{listed(silent, name)}.",
+            "Nothing is lost: the plan goes on once they start their nodes with `ledgerfed up`. `ledgerfed "
+            "peers` shows the links to them.",
+            stops=True,
+            members=tuple(map(name, sorted(silent))),
+        )
+
+
+def _too_few(standing: LedgerSummary, away: frozenset[int], name: Names) -> Iterator[Concern]:
+    remedy = "Ask them to start their nodes with `ledgerfed up`; `ledgerfed peers` shows the links to them."
+    for among, needed, who, what in (
+        (standing.committee, standing.quorum, "of the committee", "signatures"),
+        (standing.senders, standing.min_updates, "members", "updates"),
+    ):
+        silent = away.intersection(among)
+        if not at_least(needed, among).without(silent).is_met(among):
+            said = f"A round needs {needed} {what}, and only {len(among) - len(silent)} {who} can take part."
+            if silent:
+                yield Concern(
+                    QUORUM_MISSING, f"{said} Not heard: {listed(silent, name)}.", remedy, stops=True
+                )
+            else:
+                yield Concern(QUORUM_MISSING, said, "Announce an epoch with another committee.", stops=True)
+            return
+
+
+def _turnout(
+    standing: LedgerSummary,
+    turnout: Turnout | None,
+    *,
+    away: frozenset[int],
+    name: Names,
+    now: float,
+    is_explained: bool,
+) -> Iterator[Concern]:
+    """Yield what follows from the members' updates; `is_explained`: another concern says why they lack."""
+    seen = turnout or Turnout(faults=0)
+    since = None if is_explained else lacking_since(standing, seen, away, now)
+    out = sitting_out(standing, seen, away, is_lacking=since is not None)
+    names = tuple(map(name, out))
+    are_held = not is_explained and turnout is not None and are_too_many_held(standing, seen, away)
+    if since is not None and seen.in_fit:
+        yield _fit_held_up(standing, seen, since, name)
+    elif since is not None or are_held:
+        what = _too_few_updates(standing, seen, since, name)
+        if out:
+            what += f" Heard, but skipping rounds: {', '.join(names)}."
+        if silent := away & {*standing.senders}:
+            what += f" Not heard: {listed(silent, name)}."
+        yield Concern(
+            TOO_FEW_UPDATES,
+            what,
+            remedy=f"No round is certified until more members send. {_ASK_THEM}",
+            stops=True,
+            members=names,
+            rounds=(standing.round,),
+            since=int(since) if since else None,
+        )
+    if failed := failed_rounds(standing, since):
+        yield _given_up(failed, seen.unsigned, name)
+    if out:
+        number = standing.round if since is not None else standing.last_certified
+        yield Concern(MEMBERS_SIT_OUT, _absences(out, number, name), _ASK_THEM, members=names)
+
+
+def _fit_held_up(standing: LedgerSummary, turnout: Turnout, since: float, name: Names) -> Concern:
+    awaited = sorted({*turnout.in_fit} - {*turnout.sent})
+    return Concern(
+        TOO_FEW_UPDATES,
+        f"The fit under way needs {standing.min_updates} of its {len(turnout.in_fit)} members in each sum, "
+        f"and no other can join it. Awaited since {_clock(since)}: {listed(awaited, name)}.",
+        remedy="It goes on once they send. Otherwise change any rule with `ledgerfed config propose`, such "
+        "as `max_payload_bytes` by one: a new fit then begins, with all members that can send.",
+        stops=True,
+        members=tuple(map(name, awaited)),
+        rounds=(standing.round,),
+        since=int(since),
+    )
+
+
+def _absences(out: Mapping[int, Attends], number: int | None, name: Names) -> str:
+    missed = f"no update in round {number}" if number else "no update"
+    alike = {word: [index for index in out if out[index] is word] for word in out.values()}
+    said = (f"{listed(members, name)} ({_ABSENCES.get(word, missed)})" for word, members in alike.items())
+    return f"Skipping rounds: {'; '.join(said)}."
+
+
+def _too_few_updates(standing: LedgerSummary, turnout: Turnout, since: float | None, name: Names) -> str:
+    needs = f"Round {standing.round} needs {standing.min_updates} updates"
+    if since is None:
+        return f"{needs}, and too few members can send new ones."
+    came = f"only from {listed(turnout.sent, name)}" if turnout.sent else "from nobody"
+    return f"{needs}. They are awaited since {_clock(since)}, and have come {came}."
+
+
+def _given_up(failed: Sequence[Abort], unsigned: Sequence[int], name: Names) -> Concern:
+    first, last = failed[0], failed[-1]
+    what = f"Round {first.round} was given up at {_clock(first.at)}"
+    if len(failed) > 1:
+        which = f"from round {first.round} at {_clock(first.at)} to round {last.round}"
+        what = f"The last {len(failed)} rounds were given up, {which}"
+    what += f": {'; '.join(dict.fromkeys(_FAILURES[abort.phase] for abort in failed))}."
+    if unsigned:
+        what += f" In the last one, this node missed {listed(unsigned, name)}."
+    remedy = (
+        "The nodes try again by themselves. If that fails too, `ledgerfed peers` shows who is silent, and "
+        "`ledgerfed status` on each member's machine why it skips rounds."
+    )
+    return Concern(
+        ROUNDS_ABORT,
+        what,
+        remedy,
+        stops=len(failed) >= FAILED_IN_A_ROW,
+        members=tuple(map(name, unsigned)),
+        rounds=tuple(abort.round for abort in failed),
+        since=first.at,
+    )
+
+
+def _of_this_member(
+    note: Mapping[str, Any], *, at_home: bool, is_told: bool, is_needed: bool = False
+) -> Iterator[Concern]:
+    """Yield what keeps this member from sending; `is_told`: another concern says that.
+
+    A member `is_needed` if every sum has the whole roster.
+    """
+
+    def concern(kind: str, what: str, remedy: str) -> Concern:
+        if at_home:
+            return Concern(kind, f"{what.rstrip('.')}.", remedy)
+        return Concern(kind, TITLES[kind], "`ledgerfed status` on its machine gives the reason.")
+
+    is_excused = is_told or peers_note.awaits_batch(note)
+    if not is_excused and (why := peers_note.sitting_out(note)):
+        remedy = "It sends again by itself once that is over or mended; no restart is needed."
+        if is_needed:
+            remedy = "Every sum needs this member, so the plan waits for it."
+        yield concern(NODE_SITS_OUT, why, remedy)
+    for failure in (note.get("link_failures") or {}).values():
+        why, _, remedy = failure.partition("; ")
+        yield concern(LINK_FAILS, f"A link fails: {why}", f"{remedy[:1].upper()}{remedy[1:]}.")
+    if unread := note.get("unread"):
+        remedy = "Mend the file or the database; the node reads it again by itself."
+        yield concern(DATA_UNREADABLE, f"This member's data cannot be read: {unread}", remedy)
+
+
+def _terms(home: Path) -> Iterator[Concern]:
+    try:
+        offers = open_offers(home)
+    except LedgerFedError as error:
+        yield Concern(TERMS_CHANGED, "The accepted terms cannot be read.", f"{error}.", stops=True)
+    else:
+        yield from (Concern(TERMS_CHANGED, one.what, one.remedy, stops=one.in_force) for one in offers)
+
+
+def _clock(moment: float) -> str:
+    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%d %H:%M UTC")
+
+
+def _changes(standing: LedgerSummary | None, motions: Sequence[Mapping[str, Any]]) -> Iterator[Concern]:
+    if standing is not None and standing.announced:
+        what = f"Epoch {standing.epoch + 1} is announced, with other members or rules, and not in force yet."
+        yield Concern(CHANGE_WAITS, what, "It begins between two rounds; keep the members' nodes running.")
+    for motion in motions:
+        remedy = "Members vote with the same command, and keep their nodes running until it is in force."
+        yield Concern(CHANGE_WAITS, f"A motion waits: {in_words(motion)}.", remedy)

@@ -1,0 +1,198 @@
+"""What a running node notes down about its state, for whoever looks into its directory.
+
+A thread of its own writes the note, so that it stays true while the node waits for its chain, hangs with it,
+or trains. The notes of its studies have no threads: one writes them all.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any, Final, Self
+
+from ledgerfed.errors import ChainUnreachableError, LedgerFedError, NotFoundError
+from ledgerfed.node.rounds import NodeAgent
+from ledgerfed.node.rounds.reporting import HELD_BACK, OLD_ROWS, TERMS
+from ledgerfed.node.rounds.service import missing_rounds
+from ledgerfed.node.rounds.stand_in import StandIn
+from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS
+from ledgerfed.node.runtime.chain.watch import ChainWatch
+from ledgerfed.node.runtime.control import Control
+from ledgerfed.node.runtime.health.attendance import Attendance, roster_summary
+from ledgerfed.node.runtime.health.standing import LedgerSummary, Turnout, read_sight
+from ledgerfed.node.runtime.node_setup import NodeSetup
+from ledgerfed.node.runtime.running import DutyStep, Running
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.released import keep_released
+from ledgerfed.transport.peers_note import PeersNote
+from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE, MANY
+
+LOOK_SECONDS: Final = 0.5
+AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
+"""A member that has said nothing for so long has missed a question, and is not counted on."""
+
+
+class StateReporter:
+    """The state of the node in the directory `home`, from before its chain answers until it ends.
+
+    That of a study shares the watch on the chain with its `consortium`, and is written only by `write`.
+    `failure` and `is_out` are those of a `NodeSight`.
+    """
+
+    def __init__(
+        self, home: Path, setup: NodeSetup, control: Control, *, consortium: StateReporter | None = None
+    ) -> None:
+        self._control = control
+        self._stack = ExitStack()
+        self._is_study = consortium is not None
+        is_embedded = setup.file.federation.chain_id in BLOCK_SECONDS
+        self._watch: ChainWatch = (
+            consortium._watch if consortium else ChainWatch(setup.rpc, is_embedded=is_embedded)
+        )
+        self._note = PeersNote(home, None)
+        self._lock = threading.Lock()
+        self._over = threading.Event()
+        before = read_sight(home)
+        self._standing = None if before is None else before.standing
+        self._certified = 0 if before is None else before.certified
+        self._is_finished = before is not None and before.is_finished
+        self._judged: object = None
+        self.failure, self.is_out = "", before is not None and before.is_out
+        self._written: object = None
+        self._has_ended = False
+        self._turnout: Turnout | None = None
+        self._wanted_since = before.turnout.since if before and before.turnout else None
+        self._unread = self._held_back = self._objection = ""
+        self._under_way: Mapping[str, Any] = {}
+        self._obstacle = ""
+        self._block = -1
+        self._is_refused = False
+        self._contacts = () if setup.links is None else setup.links.contacts
+        self._index: int | None = None
+        self._unheard_since: dict[int, float] = {}
+
+    def __enter__(self) -> Self:
+        if self._is_study:
+            self._stack.callback(self.write, stopped=True)
+            return self
+        self._stack.enter_context(self._watch.running())
+        writer = threading.Thread(target=self._keep_noting, name="condition", daemon=True)
+        writer.start()
+        self._stack.callback(writer.join)
+        self._stack.callback(self._over.set)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stack.close()
+
+    @contextmanager
+    def duty(self, running: Running) -> Iterator[DutyStep]:
+        """Note what the node sees of the ledger and of the others."""
+        agent = running.agent
+        last_certified = None if self._standing is None else self._standing.last_certified
+        attendance = Attendance(agent.node, wanted=(self._wanted_since, last_certified))
+
+        def look() -> None:
+            if agent.view.block != self._block and not self._is_study:  # a step need not have asked the chain
+                self._block = agent.view.block
+                self._watch.saw(self._block)
+            turnout = attendance.look()
+            standing = LedgerSummary.of(
+                agent.view, attendance.verdicts(), roster_summary(agent.node), attendance.finish()
+            )
+            self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
+            self._certified = len(agent.view.certified)
+            self._judge_end(agent)
+            self._obstacle = agent.node.chain.obstacle
+            self._under_way = agent.under_way()
+            self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
+            self._objection = agent.node.reporter.hindrances.get(TERMS, (0, ""))[1]
+            self._held_back = agent.node.reporter.hindrances.get(HELD_BACK, (0, ""))[1]
+
+        self._watch.url = running.setup.rpc
+        self._note.transport = running.transport
+        self._index = agent.index
+        self._contacts = () if running.setup.links is None else running.setup.links.contacts
+        try:
+            yield look
+        finally:
+            self.write()
+            with self._lock:
+                self._note.transport = None
+                self._unheard_since = {}
+
+    def failed(self, error: LedgerFedError) -> None:
+        """Is called in the node's own thread after each step that has failed."""
+        if isinstance(error, ChainUnreachableError):
+            self._watch.failed(error)
+
+    def _judge_end(self, agent: NodeAgent) -> None:
+        """Note whether the task is finished, once a block, if the newest model is here."""
+        view = agent.view
+        if view.block == self._judged or isinstance(agent.task, StandIn):
+            return
+        if not view.certified or view.phase is not Phase.OPEN:
+            self._is_finished = False
+        elif not missing_rounds(agent):
+            with suppress(NotFoundError):  # the roles that need the document report that
+                self._is_finished, self._judged = agent.is_finished(), view.block
+
+    def _keep_noting(self) -> None:
+        self.write()
+        while not self._over.wait(LOOK_SECONDS):
+            self.write()
+        self.write(stopped=True)
+
+    def write(self, *, stopped: bool = False) -> None:
+        """Bring the note up to date; a disk that refuses is told of once, and ends nothing."""
+        with self._lock:
+            chain = self._watch.sight()
+            standing, turnout = self._standing, self._turnout
+            facts = {
+                "stopped": stopped,
+                "certified": self._certified,
+                "is_finished": self._is_finished,
+                "failure": self.failure,
+                "objection": self._objection,
+                "is_out": self.is_out,
+                "unread": self._unread,
+                "held_back": self._held_back,
+                "away": self._away(),
+                "obstacle": self._obstacle,
+                "chain_is_away": chain.is_away,
+            }
+            said = dict(facts), standing, turnout, self._under_way
+            if self._has_ended or (said == self._written and not self._note.is_due()):
+                return
+            self._written, self._has_ended = said, stopped
+            facts["standing"] = None if standing is None else asdict(standing)
+            facts["turnout"] = None if turnout is None else asdict(turnout)
+            besides = {"chain": asdict(chain), "index": self._index, "contacts": self._contacts}
+            try:
+                self._note.look(self._under_way, facts, besides)
+            except OSError as error:
+                if not self._is_refused:
+                    self._control.tell("warning", f"the node cannot note down its state: {error.strerror}")
+                self._is_refused = True
+
+    def _away(self) -> list[int]:
+        """Return the members that are not heard; one that never was gets as long to answer as the others."""
+        transport = self._note.transport
+        now = time.monotonic()
+        sights = () if transport is None else transport.sights()
+        limit = AWAY_SECONDS * max(1.0, (len(sights) + 1) / MANY)
+        away = []
+        for sight in sights:
+            silent = sight.silent
+            if silent is None:
+                silent = now - self._unheard_since.setdefault(sight.index, now)
+            if silent > limit:
+                away.append(sight.index)
+        return away
+
+
+keep_released(__name__)

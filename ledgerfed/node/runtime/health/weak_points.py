@@ -1,0 +1,204 @@
+"""The single points of failure that are left in a federation, as one member sees it, each with its remedy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.node.runtime.health.concerns import Concern, listed, span
+from ledgerfed.node.runtime.health.standing import LedgerSummary, RosterSummary
+from ledgerfed.protocol.quorum import at_least
+from ledgerfed.protocol.replay.words import Names
+from ledgerfed.released import keep_released
+
+BACKUP_SECONDS: Final = 30 * 86_400
+"""A backup that is older has few of the member's results, and may lack members and endpoints."""
+ROOM_BYTES: Final = 2 * 10**9
+
+
+@dataclass(frozen=True, slots=True)
+class Dependencies:
+    """What a member's federation depends on.
+
+    `chain_host` names the member whose node runs the chain, None on other chains; `endpoints` counts the
+    chain's URLs. `dialled` names the members and relays that listen and are not known to be away.
+    `owner` is the owner's name or address. `standing` is None until the node has read the chain; `away` are
+    the members that it does not hear. `backup_age` is in seconds, None if no backup is known of.
+    `is_secure`: only sums of updates are opened. `caveats` are those of a committee of two or three.
+    """
+
+    chain_host: str | None
+    endpoints: int
+    dialled: tuple[str, ...]
+    standing: LedgerSummary | None
+    owner: str | None
+    away: frozenset[int]
+    backup_age: float | None
+    is_private: bool
+    free_bytes: int
+    is_secure: bool = False
+    caveats: tuple[str, ...] = ()
+
+
+def weak_points(layout: Dependencies, name: Names) -> tuple[Concern, ...]:
+    """Return each thing whose loss or failure alone would stop the federation, or harm this member."""
+    return (*_chain(layout), *_network(layout), *_few(layout), *_members(layout, name), *_directory(layout))
+
+
+def _chain(layout: Dependencies) -> Iterator[Concern]:
+    if layout.chain_host is not None and layout.caveats:
+        yield Concern(
+            "chain-host",
+            f"The chain runs in the node of {layout.chain_host}; without it no round is certified.",
+            f"It moves only with every member's vote. If that machine is lost, {layout.chain_host} runs "
+            "`ledgerfed restore` on another one; without its backup, the federation ends.",
+        )
+    elif layout.chain_host is not None:
+        is_only_listener = {*layout.dialled} <= {layout.chain_host}
+        move = "NAME --at HOST:PORT`, with an address" if is_only_listener else "NAME`, with a member"
+        yield Concern(
+            "chain-host",
+            f"The chain runs in the node of {layout.chain_host}; without it no round is certified.",
+            f"If that machine is lost, every other member runs `ledgerfed chain move {move} that all can "
+            f"dial, and then `ledgerfed remove {layout.chain_host}`; no node restarts. Only a chain with "
+            "several validators needs nobody's help: `ledgerfed chain init` sets one up for a new "
+            "federation.",
+        )
+    elif layout.endpoints < 2:
+        yield Concern(
+            "one-endpoint",
+            "This node knows only one endpoint of the chain.",
+            "Give it several, with commas between them: `ledgerfed up --rpc URL,URL`.",
+        )
+
+
+def _network(layout: Dependencies) -> Iterator[Concern]:
+    if len(layout.dialled) < 2:
+        who = f"Only {layout.dialled[0]}" if layout.dialled else "Nobody"
+        yield Concern(
+            "one-listener",
+            f"{who} can be dialled, and the members reach each other only through those who can.",
+            "Let another member listen (`ledgerfed up --listen HOST:PORT`): the others learn its address "
+            "while they are linked, and need `ledgerfed up --peer HOST:PORT` once they are not. Or run "
+            "`ledgerfed relay`, and give every member its `--peer`.",
+        )
+
+
+def _few(layout: Dependencies) -> Iterator[Concern]:
+    if layout.caveats:
+        yield Concern(
+            "few-members",
+            " ".join(f"{line[0].upper()}{line[1:]}." for line in layout.caveats),
+            "Let each member keep a backup of its key, or admit more (`ledgerfed invite`); in a plan of "
+            "sums, later members bring no rows.",
+        )
+
+
+def _members(layout: Dependencies, name: Names) -> Iterator[Concern]:
+    standing = layout.standing
+    if standing is None:
+        yield Concern(
+            "unchecked",
+            "Owner, committee and min_updates are not checked: this node has not noted how they stand.",
+            "Start it with `ledgerfed up`, and ask again once it has reached the chain.",
+        )
+        return
+    if not standing.quorum_governs:
+        version = f"contract version {standing.contract_version}"
+        if layout.owner:
+            what = f"Only {layout.owner} can admit or remove members and replace a lost key ({version})."
+            remedy = "`ledgerfed upgrade` moves the federation to a contract in which a quorum can."
+        else:
+            what = f"There is no owner, so nobody can admit or remove members, or replace a key ({version})."
+            remedy = "Only a new federation can have other members."
+        yield Concern("sole-owner", what, remedy)
+    elif standing.owner is not None:
+        yield Concern(
+            "owner",
+            f"The owner, {layout.owner}, can change members, committee and rules alone, and so take the "
+            "federation over; so can whoever gets its key.",
+            "`ledgerfed owner renounce`, run by the owner or by a quorum of the committee, ends that. Nobody "
+            "can then replace a committee that has lost its quorum.",
+        )
+    elif standing.announced_by_owner:
+        yield Concern(
+            "owner",
+            "The former owner has announced a change alone, which still begins and may restore its powers.",
+            "Once it is in force, check the committee with `ledgerfed config show`.",
+        )
+    yield from _reserves(standing, layout.away, name)
+
+
+def _reserves(standing: LedgerSummary, away: frozenset[int], name: Names) -> Iterator[Concern]:
+    """Yield a concern for each threshold of a round that the loss of one more member would break."""
+
+    def check(kind: str, *, among: Sequence[int], needed: int, what: str, remedy: str) -> Iterator[Concern]:
+        silent = away.intersection(among)
+        heard = set(among) - silent
+        if at_least(needed + 1, among).is_met(heard):
+            return
+        if silent:
+            remedy = f"Bring back or replace {listed(silent, name)}"
+        left = listed(heard, name) or "nobody"
+        yield Concern(
+            kind,
+            f"A round needs {needed} {what}, and nobody can be spared; it can count on {left}.",
+            f"{remedy} (`ledgerfed invite`, `ledgerfed config propose`).",
+        )
+
+    roster = standing.roster
+    if roster is not None and (roster.is_complete or roster.halted_by):
+        return
+    yield from check(
+        "committee",
+        among=standing.committee,
+        needed=standing.quorum,
+        what="signatures",
+        remedy="Enlarge the committee to at least four",
+    )
+    if roster is not None:
+        yield from _indispensable(roster, name)
+        return
+    yield from check(
+        "min-updates",
+        among=standing.members,
+        needed=standing.min_updates,
+        what="updates",
+        remedy="Admit another member",
+    )
+
+
+def _indispensable(roster: RosterSummary, name: Names) -> Iterator[Concern]:
+    if needed := {*roster.summands} - {*roster.dispensable}:
+        yield Concern(
+            "fixed-roster",
+            "Every sum needs the whole roster, and the plan may not start again without "
+            f"{listed(needed, name)}.",
+            "Let each of them keep its rows unchanged, and a backup (`ledgerfed backup`), until the plan is "
+            "complete.",
+        )
+
+
+def _directory(layout: Dependencies) -> Iterator[Concern]:
+    backup = "Run `ledgerfed backup`, and keep the file on another machine."
+    if layout.backup_age is None:
+        yield Concern("no-backup", "No backup of this member's key and journal is known of.", backup)
+    elif layout.backup_age > BACKUP_SECONDS:
+        yield Concern("old-backup", f"The newest backup is {span(layout.backup_age)} old.", backup)
+    if not layout.is_private:
+        public = "all sums and models" if layout.is_secure else "all members' updates"
+        yield Concern(
+            "not-private",
+            f"This directory is not private: whoever reaches its dashboard can download {public}.",
+            "`ledgerfed up --private` closes it.",
+        )
+    if layout.free_bytes < ROOM_BYTES:
+        yield Concern(
+            "little-room",
+            f"Only {layout.free_bytes // 10**6:,} MB are free on this disk; a full disk stops the node.",
+            "Make room outside the node's directory, or enlarge the disk.",
+        )
+
+
+keep_released(__name__)

@@ -1,0 +1,72 @@
+"""What a member's removal does to studies and to a fixed roster's plan, as far as a directory can tell.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ledgerfed.consensus.totals.plan import blocking_leavers
+from ledgerfed.errors import ConflictError, NotFoundError
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.rounds.secure.cohort import has_shown
+from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.summing import SummingTask
+from ledgerfed.node.runtime.task import task_for
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.totals import progress_of
+from ledgerfed.store import open_store
+
+
+def studies_of(directory: Path, name: str) -> list[str]:
+    """Return the names of the studies under way that have a member's present key."""
+    file = founded(directory)
+    if file is None or name not in file.places:
+        return []
+    address = file.addresses[file.places[name]]
+    return [record.name for record in StudyBook(directory).read().values() if record.runs_at(address)]
+
+
+def effect_on_plan(directory: Path, file: FederationFile, index: int, *, may_halt: bool) -> tuple[str, ...]:
+    """Return a note on the plan once the member at a registry index has left; none if it is in no sum.
+
+    Raises:
+        ConflictError: the plan would halt for good, and that is not meant.
+    """
+    config, name = file.config, file.names[index]
+    if not config.size_of(index):
+        return ()
+    model = _newest_model(directory, file)
+    progress = progress_of(model)
+    if progress.sums and not progress.asks:
+        return (f"the plan is complete, and the rows of {name} stay in its results",)
+    if blocking_leavers(config, model):
+        return ("the plan is halted already",)
+    if config.roster[index].allows_restart:
+        return (
+            f"the plan starts again without {name}, which has agreed to that; sums with and without it show "
+            "its own figures",
+        )
+    with open_store(directory) as store:
+        has_begun = bool(progress.sums) or has_shown(store.journal, file.federation)
+    if not has_begun:
+        return (
+            f"the plan starts without {name}; it halts instead if a round with {name} was sealed by then",
+        )
+    halts = (
+        f"without {name} the plan halts for good: it has not agreed to a restart, and the same sums without "
+        "it would show its figures"
+    )
+    if not may_halt:
+        raise ConflictError(f"{halts}; wait for its node, or remove it all the same with --halt")
+    return (halts,)
+
+
+def _newest_model(directory: Path, file: FederationFile) -> GlobalModel:
+    task = task_for(file.config)
+    try:
+        return task.kept_model(directory) if isinstance(task, SummingTask) else file.config.genesis_model()
+    except NotFoundError:
+        return file.config.genesis_model()

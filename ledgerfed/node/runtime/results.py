@@ -1,0 +1,101 @@
+"""Opens a node's directory for its member, and gives its `Results`, whatever the task.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any
+
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.node.runtime.storage.directory import KEY, require_founded
+from ledgerfed.node.runtime.storage.member_record import remembered
+from ledgerfed.node.runtime.task import task_for
+from ledgerfed.protocol.replay.words import namer
+from ledgerfed.store.directory_version import require_known
+from ledgerfed.store.names import read_names
+from ledgerfed.store.study_folders import consortium_home
+
+if TYPE_CHECKING:
+    from ledgerfed.audit.results.value import Results
+    from ledgerfed.audit.study import Study
+    from ledgerfed.protocol.configuration import FederationConfig
+
+
+def open_member(directory: str | Path) -> Any:
+    """Open a node's directory, whether the node runs or not; the result is its task's.
+
+    docs/reference/python.md has what each task gives.
+    Raises:
+        NotFoundError: no node has run there.
+        ConfigurationError: the directory's record is damaged.
+    """
+    home = Path(directory)
+    require_known(home)
+    if not (home / FOUNDED).is_file():
+        remembered(home)  # it says what the directory lacks
+    return task_for(read_federation_file(home / FOUNDED).config).open(home)
+
+
+def results_in(home: Path) -> Results:
+    """Return the results in a member's directory, which needs no chain, or in a simulation's workspace."""
+    from ledgerfed.audit.scheme_results import model_results
+
+    config, name = require_founded(home).config, namer(read_names(home))
+    if config.plan is not None:
+        certified = study_in(home, config).results(name)
+    elif _is_members(home):
+        certified = model_results(config, task_for(config).kept_manifests(home), name)
+    else:
+        certified = _audited(home)
+    return with_local_results(home, config, certified)
+
+
+def with_local_results(home: Path, config: FederationConfig, certified: Results) -> Results:
+    """Return the results with what the task adds in a member's directory, or with a note on why it cannot.
+
+    No task is loaded for any other directory.
+    """
+    try:
+        return task_for(config).local_results(home, certified) if _is_members(home) else certified
+    except LedgerFedError as error:
+        return certified.with_notes(f"This member's own results are missing: {error}.")
+
+
+def study_in(home: Path, config: FederationConfig) -> Study:
+    """Return a plan as far as a node has kept it; of a simulation, as far as its chain has it."""
+    from ledgerfed.audit.study import Study
+    from ledgerfed.node.runtime.storage.audit_export import read_directory
+    from ledgerfed.node.runtime.summing import SummingTask
+    from ledgerfed.protocol.model import decode_model
+    from ledgerfed.protocol.replay.events import Certified
+
+    if _is_members(home) and isinstance(task := task_for(config), SummingTask):
+        try:
+            return Study(config, task.kept_model(home))
+        except NotFoundError:
+            return Study(config, config.genesis_model())
+    history = read_directory(home, None)
+    hashes = [event.model for event in history.events if isinstance(event, Certified)]
+    return Study(config, decode_model(history.blobs[hashes[-1]]) if hashes else config.genesis_model())
+
+
+def _is_members(home: Path) -> bool:
+    return (consortium_home(home) / KEY).exists()
+
+
+def _audited(home: Path) -> Results:
+    from ledgerfed.audit.bundle import write_bundle
+    from ledgerfed.audit.scheme_results import audited_results
+    from ledgerfed.audit.trust import TrustInputs
+    from ledgerfed.audit.verify import verify_bundle
+    from ledgerfed.node.runtime.storage.audit_export import read_directory
+
+    with TemporaryDirectory() as scratch:
+        write_bundle(read_directory(home, None), bundle := Path(scratch, "bundle.zip"))
+        report = verify_bundle(bundle, TrustInputs())
+    report.require_passed()
+    return audited_results(report, namer(read_names(home)))

@@ -1,0 +1,233 @@
+"""Plays the rounds of one contract on a chain and links that are open: a consortium's own, or a study's.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError, LedgerFedError, NoMemberError
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.consent import TermsFile
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.node.rounds import NodeAgent, NodeService, Ports
+from ledgerfed.node.rounds.poll_schedule import Looks, hurried_pause
+from ledgerfed.node.rounds.privacy import mode_of
+from ledgerfed.node.runtime.chain.waiving import WaiverSeat
+from ledgerfed.node.runtime.control import Control
+from ledgerfed.node.runtime.members.roster import Roster
+from ledgerfed.node.runtime.node_setup import NodeSetup, Run
+from ledgerfed.node.runtime.own_task import OtherTask, OwnTask
+from ledgerfed.node.runtime.progress import tell_privacy
+from ledgerfed.node.runtime.running import Duty, DutyStep, Running
+from ledgerfed.node.runtime.storage.member_record import signed_statement
+from ledgerfed.node.runtime.task import Recorder, Seat
+from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.versions import CONTRACT_1
+from ledgerfed.store import Outbox, Store
+from ledgerfed.store.kept_history import KeptHistory
+from ledgerfed.store.moved_rounds import read_moved
+from ledgerfed.transport.node_transport import NodeTransport
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Connected:
+    """The member `index` of the contract of the directory `home`, with its store, chain and links open."""
+
+    home: Path
+    setup: NodeSetup
+    run: Run
+    control: Control
+    store: Store
+    ledger: LedgerGateway
+    transport: NodeTransport
+    index: int
+
+
+@dataclass(kw_only=True)
+class Rounds:
+    """Makes an agent for the member's `task`, or for its stand-in, and runs it.
+
+    After each of its steps come those of the `chain_duty`, the roster and the `duties`. `on_failure` gets
+    each error that is waited out. What `is_study` rests while nothing happens, and raises NoMemberError when
+    the member is removed. The `waiver_seat` learns after each step which blocks the agent can spare.
+    """
+
+    connected: Connected
+    task: OwnTask
+    chain_duty: Duty
+    duties: Sequence[Duty]
+    on_failure: Callable[[LedgerFedError], None]
+    is_study: bool = False
+    waiver_seat: WaiverSeat | None = None
+    _has_started: bool = False
+
+    def play(self, linger: float = 0.0) -> bool:
+        """Take part until the run is stopped or its rounds are over; return whether they are.
+
+        Then the node answers the others for `linger` seconds more.
+        """
+        while True:
+            with suppress(OtherTask), self.task.attempt(), self.connected.transport.scoped():
+                return self._play(linger)
+
+    def _play(self, linger: float) -> bool:
+        given = self.connected
+        roster = Roster(given.home, given.setup, given.run)
+        with ExitStack() as stack:
+            running, seat = self._seat(roster)
+            stack.callback(running.agent.task.close)  # work beside the agent ends before links and store do
+            if self.waiver_seat is not None:
+                stack.callback(self.waiver_seat.forget)
+            duties = (self.chain_duty, roster.duty, *self.duties)
+            steps = [stack.enter_context(duty(running)) for duty in duties]
+            recorder = self.task.recorder(given.setup.file.config, seat)
+            service = self._service(running, roster, (*steps, self.task.look), recorder)
+            if not self._has_started:
+                self._has_started = True
+                _tell_start(running)
+            service.run(given.run.rounds)
+            are_over = not given.control.stop.is_set()
+            given.control.stop.wait(linger)
+            return are_over
+
+    def _seat(self, roster: Roster) -> tuple[Running, Seat]:
+        given = self.connected
+        home, file, store = given.home, given.setup.file, given.store
+
+        def names() -> dict[int, str]:
+            return roster.names(agent.view.members)
+
+        def awaited() -> dict[int, str]:
+            return {index: name for index, name in names().items() if index in agent.awaited()}
+
+        on_progress = given.control.tell.steps(lambda: agent.last_heard(), awaited)
+        ports = Ports(
+            signer=given.setup.signer,
+            ledger=given.ledger,
+            transport=given.transport,
+            journal=store.journal,
+            blobs=store.blobs,
+            history=KeptHistory(home, file.federation),
+            shares=store.shares,
+            terms=TermsFile(home),
+        )
+        agent = NodeAgent(
+            config=file.config,
+            index=given.index,
+            ports=ports,
+            task=self.task.make,
+            deployed_in=file.deployed_in,
+            on_progress=on_progress,
+            named=roster.named,
+            statement=partial(signed_statement, home),
+        )
+        running = Running(
+            home=home,
+            setup=given.setup,
+            run=given.run,
+            control=given.control,
+            store=store,
+            ledger=given.ledger,
+            transport=given.transport,
+            agent=agent,
+            names=names,
+        )
+        return running, Seat(index=given.index, names=names, on_progress=on_progress)
+
+    def _service(
+        self, running: Running, roster: Roster, steps: Sequence[DutyStep], recorder: Recorder | None
+    ) -> NodeService:
+        """Return what runs the agent, and takes the duties' `steps` after each of its own."""
+        agent, transport, poll = running.agent, running.transport, running.run.poll
+
+        def after_step() -> None:
+            for step in steps:
+                step()
+            if recorder is not None:
+                recorder.look(agent)
+            if transport.trouble is not None:
+                running.control.stop.set()
+
+        service = NodeService(
+            agent=agent,
+            wait=transport.wait,
+            stop=running.control.stop,
+            poll_seconds=poll,
+            on_members=roster.on_members,
+            on_look=after_step,
+            on_failure=self.on_failure,
+            looks=Looks(agent, poll, agent.task.has_changed, may_rest=self.is_study),
+            fatal=(NoMemberError,) if self.is_study else (),
+            moved=partial(_last_moved, running),
+        )
+        if (seat := self.waiver_seat) is not None:
+            service.on_step = lambda: seat.look(agent, is_voting=roster.is_voting)
+        if recorder is not None:
+            service.on_certified = recorder.after_round
+        return service
+
+
+def _last_moved(running: Running) -> bytes:
+    """Return the manifest's hash of the last moved round; with a damaged record, the node pulls all again."""
+    try:
+        return read_moved(running.home).manifest
+    except LedgerFedError as error:
+        running.control.tell.once("warning", str(error))
+        return EMPTY
+
+
+def require_same_federation(home: Path, store: Store, file: FederationFile) -> None:
+    """Raise ConfigurationError if the journal has signed for a contract that is none of this directory's."""
+    link = file.config.predecessor
+    upgraded = {read_federation_file(path).federation for path in home.glob("founded-*.json")}
+    if store.journal.federations() - {file.federation, link and link.federation, *upgraded}:
+        raise ConfigurationError(
+            f"the node of {home} has signed for another federation than {FOUNDED} names; bring that file "
+            "back, or choose another directory with --dir"
+        )
+
+
+def ledger_of(
+    setup: NodeSetup, run: Run, control: Control, outbox: Outbox, rpc: JsonRpc | None = None
+) -> LedgerGateway:
+    """Return the contract of a federation file; all contracts of one key must share the `outbox`."""
+    federation = setup.file.federation
+    ledger = LedgerGateway.connect(
+        rpc or setup.rpc,
+        federation.contract,
+        outbox,
+        chain_id=federation.chain_id,
+        poll_interval=hurried_pause(setup.file.config, run.poll),
+        sleep=control.pause,
+    )
+    if ledger.contract == CONTRACT_1:
+        flawed = f"contract version {ledger.contract.version} has known flaws (docs/how-to/upgrading.md)"
+        control.tell("warning", f"{flawed}; `ledgerfed upgrade` moves the federation to today's")
+    return ledger
+
+
+def _tell_start(running: Running) -> None:
+    file = running.setup.file
+    index = running.agent.index
+    url = running.transport.url
+    contract = to_hex(file.federation.contract)
+    where = "dialling others" if url is None else f"listening on {url}"
+    running.control.tell(
+        "started",
+        f"node {index} of {len(file.members)} in the federation {contract}, {where}",
+        node=index,
+        contract=contract,
+        chain_id=file.federation.chain_id,
+        address=to_hex(running.setup.signer.address),
+        block=running.ledger.block_number(),
+        listening=url,
+    )
+    if mode_of(file.config).hides_updates:
+        tell_privacy(running.control.tell, file.config)

@@ -1,0 +1,298 @@
+"""A federation's history as the audit wants it, read from its chain and from whoever holds the documents."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from ledgerfed.audit.charter import later_answers
+from ledgerfed.audit.contract import transcript_slot
+from ledgerfed.audit.history import ChainHead, FederationHistory
+from ledgerfed.audit.round_checks import available_shards
+from ledgerfed.audit.round_checks import standing as standing_certificates
+from ledgerfed.audit.shards import Shards
+from ledgerfed.consensus.history import held_openings
+from ledgerfed.errors import NotFoundError, UnprovableError, VerificationError
+from ledgerfed.ledger.confirmation import require_standing
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.lag import AT_LENGTH
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.transactions import observe_transaction
+from ledgerfed.ledger.views import Standing
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.rounds.history import after, require_deployment
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.shard_sources import ShardSources
+from ledgerfed.node.runtime.storage.workspace import chain_of, connect
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.hashing import EMPTY, keccak
+from ledgerfed.protocol.leaf import Opening
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import encode_model
+from ledgerfed.protocol.replay import FederationState, apply
+from ledgerfed.protocol.replay.events import (
+    BlockHeader,
+    Certified,
+    EpochOpened,
+    Genesis,
+    LedgerEvent,
+    RoundEvent,
+)
+from ledgerfed.protocol.statement import bound_statement
+from ledgerfed.store import Store, open_store
+from ledgerfed.store.study_folders import is_study
+
+_log = logging.getLogger(__name__)
+Fetch = Callable[[bytes], bytes]
+"""Returns bytes by their keccak-256; raises NotFoundError when nobody has them."""
+_Proofs = dict[bytes, bytes] | UnprovableError
+"""Proofs by their hash, or why the endpoint tells none."""
+_HasShard = Callable[[int, bytes], bool]
+"""Says whether a shard of this round is to be had."""
+_Told = tuple[ChainHead, tuple[LedgerEvent, ...], _Proofs]
+
+
+class _LackingError(NotFoundError):
+    """A document of the round that `certified` ends is nowhere to be had."""
+
+    def __init__(self, certified: Certified, error: NotFoundError) -> None:
+        super().__init__(f"round {certified.round}: {error}")
+        self.certified = certified
+
+
+def read_history(
+    ledger: LedgerGateway, deployed_in: int, fetch: Fetch, shard: Fetch | None = None
+) -> FederationHistory:
+    """Return the history up to the present head: events from the chain, documents by hash.
+
+    It has no proofs where the chain or its endpoint tells none; a warning says why. NotFoundError: a document
+    is nowhere to be had. A network's shards are fetched only when they are read, as `write_bundle` does;
+    by `shard`, if they have other sources than the documents.
+    """
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    return _history(ledger, _read_chain(ledger, deployed_in, unread), fetch, shard or fetch, lambda *_: True)
+
+
+def _history(
+    ledger: LedgerGateway, told: _Told, fetch: Fetch, shard: Fetch, has: _HasShard
+) -> FederationHistory:
+    """Return the history with the documents of what the chain has told; `has` says which shards are here."""
+    head, events, proofs = told
+    genesis = next(event for event in events if isinstance(event, Genesis))
+    config = fetch(genesis.config_hash)
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    blobs, shards = _documents(unread, events, config, fetch, has)
+    try:
+        if isinstance(proofs, UnprovableError):
+            raise proofs
+        proofs |= ledger.prove_events(events)
+    except UnprovableError as error:
+        _log.warning("the archive does not prove in which blocks its events stand: %s", error)
+        proofs = {}
+    charter = FederationConfig.from_bytes(config).charter
+    if charter is not None:
+        blobs[charter] = fetch(charter)
+    return FederationHistory(
+        federation=ledger.federation,
+        config=config,
+        code_hash=keccak(ledger.code()),
+        events=events,
+        head=head,
+        blobs=blobs,
+        proofs=proofs,
+        shards=Shards(shards, shard),
+        answers=None if charter is None else (),
+    )
+
+
+def _read_chain(ledger: LedgerGateway, deployed_in: int, unread: FederationState) -> _Told:
+    """Return a head, the events that lead to its transcript, and its proofs.
+
+    All is read once more if they do not fit: a node may have lagged, or the chain changed branch.
+    """
+    is_last = False
+    while True:
+        header, held, proofs = _head(ledger, deployed_in)
+        blocks = [block for found in ledger.ranges(deployed_in, header.number) for block in found]
+        events = tuple(event for _, told in blocks for event in told)
+        try:
+            state = after(unread, events).seen(header.number, header.hash)
+            require_deployment(state, deployed_in)
+            if blocks[-1][0] != header:
+                raise VerificationError(f"block {header.number} left the chain; export again")
+            require_standing(state, held)
+        except VerificationError:
+            if is_last:
+                raise
+            is_last = True
+        else:
+            return ChainHead(header.number, header.hash, held.transcript), events, proofs
+
+
+def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, Standing, _Proofs]:
+    """Return the newest block, the contract's state after it, and the proof of its transcript.
+
+    They are asked for before all else, and again with a new head: a node may keep only its newest state.
+    """
+    pauses = [*AT_LENGTH]
+    while True:
+        try:
+            head = ledger.head()
+            if head.number < deployed_in:
+                raise NotFoundError(
+                    f"the chain ends at block {head.number}, before the federation's first block "
+                    f"{deployed_in}; the endpoint lags, or it is another chain"
+                )
+            held = ledger.read_standing(head.number)
+            try:
+                return head, held, ledger.prove_slot(head, transcript_slot())
+            except UnprovableError as error:
+                return head, held, error
+        except (NotFoundError, RpcError):
+            if not pauses:
+                raise
+            time.sleep(pauses.pop(0))
+
+
+def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
+    """Read the history of a workspace's federation afresh from its chain."""
+    return read_held(directory, rpc)[0]
+
+
+def read_held(
+    directory: Path, rpc: str | None, earlier: Sequence[Path] = ()
+) -> tuple[FederationHistory, int | None]:
+    """Return what `read_stored` does, for a workspace or a study's folder."""
+    file = require_founded(directory, rpc)
+    with chain_of(directory, rpc, or_copy=True) as url, open_store(directory) as store:
+        return read_stored(connect(url, file), store, file, earlier)
+
+
+def read_stored(
+    ledger: LedgerGateway, store: Store, file: FederationFile, earlier: Sequence[Path] = ()
+) -> tuple[FederationHistory, int | None]:
+    """Return the history of a store's federation, and the certified round before which it ends, if any.
+
+    Only a study's history ends early, and with a warning: a site that has left it gets no later documents.
+    Shards that the store lacks come from the `earlier` bundles, and from those of moved rounds.
+    """
+    sources = ShardSources(store.directory, store.blobs, earlier)
+    if not is_study(store.directory):
+        return read_history(ledger, file.deployed_in, store.blobs.get, sources.get), None
+    record = StudyBook(store.directory).record_in(store.directory)
+    if (charter := record.charter) is None:
+        raise NotFoundError(
+            f"{record.folder} lacks the start of its study; its running node fetches it again"
+        )
+    for document in (charter, file.config):  # a backup has no blobs
+        store.blobs.put(document.to_bytes())
+    store.blobs.put(encode_model(file.config.genesis_model()))
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    told, lacking = _read_chain(ledger, file.deployed_in, unread), None
+    while True:
+        try:
+            history = _history(ledger, told, store.blobs.get, sources.get, sources.has)
+        except _LackingError as error:
+            lacking = error.certified.round
+            told = _until(ledger, unread, told[1], error.certified.at.block_number - 1)
+        else:
+            break
+    if lacking is not None:
+        _log.warning("this site lacks the documents of round %d; the history ends before it", lacking)
+    return replace(history, answers=later_answers(charter, record.answers)), lacking
+
+
+def _until(ledger: LedgerGateway, unread: FederationState, events: Sequence[LedgerEvent], last: int) -> _Told:
+    """Return what the chain has told up to an earlier block; the endpoint may have dropped its state."""
+    header = ledger.header(last)
+    earlier = tuple(event for event in events if event.at.block_number <= last)
+    head = ChainHead(last, header.hash, after(unread, earlier).transcript)
+    try:
+        return head, earlier, ledger.prove_slot(header, transcript_slot())
+    except (UnprovableError, RpcError) as error:
+        return head, earlier, UnprovableError(str(error))
+
+
+def gas_by_round(
+    ledger: LedgerGateway, rpc: JsonRpc, deployed_in: int
+) -> tuple[int, Mapping[int, Mapping[str, int]]]:
+    """Return the gas of the deployment, and per round the gas by kind of transaction, summed."""
+    events = ledger.read_events(deployed_in, ledger.block_number())
+    founded_in = next(event.at.tx_hash for event in events if isinstance(event, Genesis))
+    numbers = {event.at.tx_hash: event.round for event in events if isinstance(event, RoundEvent)}
+    rounds = defaultdict[int, Counter[str]](Counter)
+    for transaction, number in numbers.items():
+        observed = observe_transaction(rpc, transaction)
+        kind = observed.kind.value if observed.kind else "through another contract"
+        rounds[number][kind] += observed.gas_used
+    return observe_transaction(rpc, founded_in).gas_used, rounds
+
+
+def _documents(
+    state: FederationState,
+    events: tuple[LedgerEvent, ...],
+    config: bytes,
+    fetch: Fetch,
+    has: _HasShard,
+) -> tuple[dict[bytes, bytes], list[bytes]]:
+    """Return what the history refers to by hash: of the certificates that stand manifests, evidences, models,
+    available payloads and members' statements, and the rules of the later epochs in which they came about.
+
+    The list has the hashes of the shards of the genesis model and of those payloads.
+    """
+    blobs: dict[bytes, bytes] = {}
+
+    def keep(digest: bytes) -> bytes:
+        blobs[digest] = fetch(digest)
+        return blobs[digest]
+
+    standing = frozenset(standing_certificates(events))
+    rules = FederationConfig.from_bytes(config)
+    new_rules = EMPTY
+    shards = [*rules.genesis_model().shards]
+    for event in events:
+        state = apply(state, event)
+        if isinstance(event, Genesis):
+            keep(event.model)
+        elif isinstance(event, EpochOpened):
+            new_rules = event.config_hash
+        elif isinstance(event, Certified) and event in standing:
+            try:
+                if new_rules != EMPTY:
+                    rules = FederationConfig.from_bytes(keep(new_rules))
+                    new_rules = EMPTY
+                keep(event.model)
+                manifest = Manifest.from_bytes(keep(event.manifest))
+                evidence = RoundEvidence.from_bytes(keep(manifest.evidence))
+                for opening in held_openings(rules, evidence):
+                    keep(opening.update_hash)
+                for _, digest in available_shards(rules, evidence, blobs):
+                    shards.append(digest)
+                    if not has(event.round, digest):
+                        fetch(digest)  # raises, and says where it is missing
+            except NotFoundError as error:
+                raise _LackingError(event, error) from error
+            for opening in evidence.openings:
+                blobs |= _statement_blobs(opening, state, fetch)
+    return blobs, shards
+
+
+def _statement_blobs(opening: Opening, state: FederationState, fetch: Fetch) -> dict[bytes, bytes]:
+    """Return what an opened leaf binds of its author's statement: nothing if there is none."""
+    found: dict[bytes, bytes] = {}
+
+    def blob(digest: bytes) -> bytes | None:
+        with suppress(NotFoundError):
+            found[digest] = fetch(digest)
+        return found.get(digest)
+
+    member = state.epoch.members[opening.index]
+    said = bound_statement(state.federation, opening.index, opening.salt, member, blob)
+    return found if said is not None else {}

@@ -1,0 +1,428 @@
+"""The file from which a member's node goes on elsewhere: how it is written, and unpacked again.
+
+It is a zip of the node's directory, without what a new node gets from the others: the documents of past
+rounds. Databases are copied as they stand at one moment, so the node may run meanwhile. With a
+passphrase it is encrypted as it is written (`backup_cipher`).
+
+The old node may have signed more after the backup was made, and whoever signs two different statements is
+expelled. So the journal is marked when it is unpacked, and the node signs nothing new in a round in which
+that could happen (`node.rounds.recovery`).
+
+Each study's folder is treated like the directory. A backup with studies has version 3: an earlier release
+would restore their journals without the mark.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import shutil
+import sqlite3
+import tempfile
+import zipfile
+import zlib
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing, contextmanager, nullcontext, suppress
+from dataclasses import replace
+from itertools import chain
+from pathlib import Path, PurePosixPath
+from typing import IO, Final, cast
+
+from ledgerfed.errors import (
+    ConfigurationError,
+    InvalidValueError,
+    LedgerFedError,
+    NewerVersionError,
+    NotFoundError,
+)
+from ledgerfed.files import disk_full, is_same_file, replace_file, sync_file
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.node.runtime.own_port import usual_address
+from ledgerfed.node.runtime.storage.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
+from ledgerfed.node.runtime.storage.directory import (
+    CLIENT_LOG,
+    ENCODINGS,
+    JOINED,
+    KEY,
+    remember,
+    remembered,
+)
+from ledgerfed.node.runtime.storage.member_record import remembered as member_data
+from ledgerfed.node.runtime.storage.task_files import DirectoryTasks, task_name_in, tasks_of
+from ledgerfed.node.runtime.task import task_named
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.task import BUILT_IN, CONSORTIUM
+from ledgerfed.protocol.versions import BACKUP
+from ledgerfed.store import open_store
+from ledgerfed.store.blobs import DRAFTS
+from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
+from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
+from ledgerfed.store.directory_version import MARKER, require_known, version_in
+from ledgerfed.store.last_backup import note_backup
+from ledgerfed.store.moved_rounds import FILE as MOVED_ROUNDS
+from ledgerfed.store.study_folders import STUDIES
+from ledgerfed.transport.peers_note import FILE as PEERS
+
+FIRST_RELEASED: Final = 2
+"""No release wrote backups of an earlier version."""
+FORMAT: Final = BACKUP.named(FIRST_RELEASED)
+"""That of a backup without studies."""
+ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
+DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
+_LEFT_OUT: Final = (
+    "blobs",
+    "shares",
+    "bundles",
+    "locks",
+    ENCODINGS,
+    OWN_CHAIN,
+    CHAIN_COPY,
+    PEERS,
+    CLIENT_LOG,
+    STUDIES,
+)
+"""What a new node makes or gets from others; the chain and the studies are copied in their own ways."""
+_SALTS: Final = slice(16, 24)
+"""Of the head of a write-ahead log: random numbers that change when it begins anew."""
+_log = logging.getLogger(__name__)
+
+
+class NewerBackupError(NewerVersionError, InvalidValueError):
+    """A later release wrote the backup; nothing was unpacked."""
+
+
+def write_backup(
+    output: Path, home: Path, address: str, decisions: Path, passphrase: str | None = None
+) -> list[str]:
+    """Write the backup of a node's directory, whose key has this address; return the names of its files.
+
+    Only its owner may read it. An older one is replaced when all of the new one is on disk. With a
+    `passphrase`, nothing readable is written outside the node's directory.
+    """
+    require_known(home)
+    tasks = tasks_of(home, [decisions])
+    if tasks.failure is not None:
+        _log.warning("the backup lacks any hidden files and stored models of the task: %s", tasks.failure)
+    studies = _studies_in(home)
+    about = {"format": BACKUP.name if studies else FORMAT, "address": address}
+    with (
+        _room_for(output),
+        tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as beside,
+        tempfile.TemporaryDirectory(prefix=".", dir=beside if passphrase is None else home) as scratch,
+    ):
+        draft = Path(beside, "backup")
+        draft.touch(mode=0o600)
+        with draft.open("rb+") as file:
+            with (
+                nullcontext(file) if passphrase is None else _encrypting(file, passphrase) as stream,
+                zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
+            ):
+                archive.writestr(ABOUT, json.dumps(about, indent=1))
+                for name, path in chain(
+                    _files(tasks, Path(scratch)), _files_of_studies(studies, Path(scratch))
+                ):
+                    if not is_same_file(path, output):
+                        _add(archive, name, path)
+                if not (home / JOINED).exists() and decisions.exists():
+                    archive.write(decisions, HOME + DECISIONS)
+            sync_file(file)
+        replace_file(draft, output)
+    if os.access(home, os.W_OK):  # a directory may be backed up from a read-only mount
+        note_backup(home)
+    return [name.removeprefix(HOME) for name in archive.namelist()[1:]]
+
+
+def unpack_backup(
+    backup: Path,
+    home: Path,
+    data: str | None,
+    listen: str | None,
+    modalities: Places | None = None,
+    passphrase: Callable[[], str] | None = None,
+) -> tuple[str, list[str]]:
+    """Make a node's directory from a backup; return the address of its key, and the names of its files.
+
+    `data` and `listen` are where a partner's table and its node are now, None if they are where they were.
+    `modalities` are those of its files that have moved. `passphrase` is called if the backup is encrypted.
+    """
+    if (home / KEY).exists():
+        raise ConfigurationError(f"{home} holds a key, which is never overwritten; choose another with --dir")
+    if home.exists() and (not home.is_dir() or any(home.iterdir())):
+        raise ConfigurationError(f"{home} is not empty; choose another directory with --dir")
+    if not backup.exists():
+        raise NotFoundError(f"there is no backup {backup}")
+    try:
+        with _room_for(home), _opened(backup, home, passphrase) as archive:
+            address = _address(archive, backup)
+            home.parent.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(prefix=".", dir=home.resolve().parent) as scratch:
+                draft = Path(scratch, "home")
+                draft.mkdir(mode=0o700)
+                names = _unpacked(archive, draft)
+                _settle(draft, data=data, listen=listen, moved=resolved_places(modalities))
+                note_backup(draft)
+                if home.exists():
+                    home.rmdir()
+                draft.rename(home)
+    except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError) as error:
+        raise InvalidValueError(f"{backup} is damaged, or no backup: {error}") from error
+    return address, names
+
+
+def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
+    """Yield in words what files with these names are; `home` is their directory, which names their task."""
+    words = {
+        KEY: "the key",
+        "founded.json": "the federation's papers",
+        DECISIONS: "the founders' decisions",
+        JOINED: "the node's settings",
+        "statement.json": "the member's statement",
+        "policy.toml": "the site's policy",
+        DATABASE: "the journal of what the node has signed",
+        CHAIN: "the chain",
+    }
+    yield from (kind for name, kind in words.items() if name in names)
+    if studies := {name.split("/")[1] for name in names if name.startswith(f"{STUDIES}/")}:
+        yield f"the {'study' if len(studies) == 1 else 'studies'} {' and '.join(sorted(studies))}"
+    if any(PurePosixPath(name).name == MOVED_ROUNDS for name in names):
+        yield "the record of moved rounds (not their bundles)"
+    tasks = map(task_named, BUILT_IN) if home is None else tasks_of(home, [home / DECISIONS]).tasks
+    yield from dict.fromkeys(kind for task in tasks for kind in task.describe_files(names))
+
+
+@contextmanager
+def _room_for(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except (OSError, sqlite3.Error) as error:
+        if (full := disk_full(error, path)) is None:
+            raise
+        raise full from error
+
+
+@contextmanager
+def _encrypting(file: IO[bytes], passphrase: str) -> Iterator[IO[bytes]]:
+    """Yield a stream whose bytes become the encrypted entry of a zip in `file`."""
+    with zipfile.ZipFile(file, "w") as outer:
+        outer.writestr(ABOUT, json.dumps({"format": ENCRYPTED_BACKUP.name}))
+        with outer.open(ENTRY, "w", force_zip64=True) as entry:
+            stream = Encrypting(entry, passphrase)
+            yield cast("IO[bytes]", stream)
+            stream.finish()
+
+
+@contextmanager
+def _opened(backup: Path, home: Path, passphrase: Callable[[], str] | None) -> Iterator[zipfile.ZipFile]:
+    """Yield the plain backup; an encrypted one goes into a nameless file on the disk of `home`."""
+    with zipfile.ZipFile(backup) as outer:
+        if ENTRY not in outer.namelist():
+            yield outer
+            return
+        try:
+            ENCRYPTED_BACKUP.read(json.loads(outer.read(ABOUT))["format"], backup)
+            entry = outer.open(ENTRY)
+        except NewerVersionError as error:
+            raise NewerBackupError(str(error)) from error
+        except (KeyError, TypeError, ValueError, RuntimeError) as error:
+            raise zipfile.BadZipFile(error) from error
+        near = next(folder for folder in home.resolve().parents if folder.is_dir())
+        with entry, tempfile.TemporaryFile(dir=near) as plain:
+            if passphrase is None:
+                raise ConfigurationError(f"{backup} is encrypted; give its passphrase")
+            decrypt(entry, plain, passphrase(), backup)
+            with zipfile.ZipFile(plain) as inner:
+                yield inner
+
+
+def _add(archive: zipfile.ZipFile, name: str, path: Path) -> None:
+    try:
+        archive.write(path, HOME + name)
+    except FileNotFoundError:
+        if not name.startswith(("blobs/", f"{STUDIES}/")):  # old shards go, and a study may be erased
+            raise
+
+
+def _studies_in(home: Path) -> list[Path]:
+    """Return the folders of a directory's studies, also damaged ones, and no drafts."""
+    return [one for one in sorted(home.glob(f"{STUDIES}/*")) if one.is_dir() and not one.name.startswith(".")]
+
+
+def _files_of_studies(folders: Iterable[Path], scratch: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the files of studies as `_files` does; a damaged journal costs no other file."""
+    for folder in folders:
+        has_run = (folder / FOUNDED).exists()  # another member's proposal loads no task
+        tasks = tasks_of(folder) if has_run else DirectoryTasks(folder, ())
+        if tasks.failure is not None:
+            lacks = "the backup lacks any hidden files and stored models of the study %s: %s"
+            _log.warning(lacks, folder.name, tasks.failure)
+        own_scratch = Path(tempfile.mkdtemp(dir=scratch))
+        for name, path in _files(tasks, own_scratch, may_be_damaged=True):
+            yield f"{STUDIES}/{folder.name}/{name}", path
+
+
+def _files(
+    tasks: DirectoryTasks, scratch: Path, *, may_be_damaged: bool = False
+) -> Iterator[tuple[str, Path]]:
+    """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
+    home = tasks.home
+    tops = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT)
+    kept = (top for top in tops if not top.name.startswith((".", FORMER_CHAIN)))
+    lasting = {name: path for name, path in _below(home, kept) if not _is_passing(path)}
+    plain = lasting | dict(_below(home, tasks.files()))
+    yield from plain.items()
+    if (home / DATABASE).exists():
+        try:
+            yield DATABASE, _copied(home / DATABASE, scratch)
+        except sqlite3.DatabaseError as error:
+            if not may_be_damaged or isinstance(error, sqlite3.OperationalError):  # such as a full disk
+                raise
+            _log.warning("the backup lacks the damaged journal %s: %s", home / DATABASE, error)
+    if (home / CHAIN).exists():
+        yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
+    yield from ((name, path) for name, path in _newest_model(tasks) if name not in plain)
+    for name, draft in _below(home, [home / "blobs" / DRAFTS]):
+        if not draft.name.startswith(".") and name not in plain:
+            yield name, draft
+
+
+def _below(home: Path, paths: Iterable[Path]) -> Iterator[tuple[str, Path]]:
+    """Yield the files of a directory that are among these paths or in them, each with its relative name."""
+    roots = dict.fromkeys((Path(os.path.abspath(home)), home.resolve()))
+    for path in paths:
+        for file in sorted(path.rglob("*")) if path.is_dir() else [path]:
+            whole = Path(os.path.abspath(file))
+            root = next(filter(whole.is_relative_to, roots), None)
+            if root is not None and file.is_file():
+                yield whole.relative_to(root).as_posix(), file
+
+
+def _is_passing(path: Path) -> bool:
+    return path.suffix == ".lock" or path.name.startswith((".", DATABASE))
+
+
+def _newest_model(tasks: DirectoryTasks) -> Iterator[tuple[str, Path]]:
+    """Yield the last model, the manifests in the member's record, a charter, and what its task keeps.
+
+    A restored node needs them before it has met the others again.
+    """
+    home = tasks.home
+    digests = list[str | None]()
+    with suppress(NotFoundError):
+        data = member_data(home)
+        digests += data.model, *data.manifests.values()
+    with suppress(LedgerFedError):
+        if charter := read_federation_file(home / FOUNDED).config.charter:
+            digests.append(to_hex(charter))
+    for task in tasks.tasks:
+        with suppress(LedgerFedError):  # a backup of a damaged directory is still one
+            digests += map(to_hex, task.kept_blobs(home))
+    for digest in dict.fromkeys(filter(None, digests)):
+        name = digest.removeprefix("0x")
+        path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
+        if (home / path).exists():
+            yield path, home / path
+
+
+def _copied(database: Path, scratch: Path) -> Path:
+    """Return a copy of a SQLite database as it stands at one moment."""
+    copy = scratch / database.name
+    with closing(sqlite3.connect(database)) as source, closing(sqlite3.connect(copy)) as target:
+        source.backup(target)
+    return copy
+
+
+def _copied_exclusive(database: Path, scratch: Path) -> Path:
+    """Return a copy of a SQLite database that a running chain lets nobody open.
+
+    The file is copied first, then its write-ahead log. What the chain moves from the log into the file
+    meanwhile is in both copies. Only when it begins the log anew is the copy made again.
+    """
+    copy = scratch / database.name
+    log = database.with_name(database.name + "-wal")
+    copied_log = copy.with_name(copy.name + "-wal")
+    while True:
+        before = _salts(log)
+        shutil.copyfile(database, copy)
+        if log.exists():
+            shutil.copyfile(log, copied_log)
+        if before == _salts(log) == _salts(copied_log):
+            break
+    with closing(sqlite3.connect(copy)) as whole:
+        whole.execute("PRAGMA journal_mode = DELETE")  # the log goes into the file
+    return copy
+
+
+def _salts(log: Path) -> bytes:
+    """Return what tells one run of a write-ahead log from the next; nothing if it is empty."""
+    try:
+        with log.open("rb") as file:
+            return file.read(_SALTS.stop)[_SALTS]
+    except FileNotFoundError:
+        return b""
+
+
+def _address(archive: zipfile.ZipFile, place: Path) -> str:
+    """Return the address that a backup names, if this program knows its version and that of its directory."""
+    try:
+        with suppress(KeyError, TypeError, ValueError):
+            document = json.loads(archive.read(ABOUT))
+            if BACKUP.read(document["format"], place) >= FIRST_RELEASED:
+                if HOME + MARKER in archive.namelist():
+                    version_in(archive.read(HOME + MARKER), place)
+                return str(document["address"])
+    except NewerVersionError as error:
+        raise NewerBackupError(str(error)) from error
+    raise InvalidValueError(f"{place} is no backup that this version can read; `ledgerfed backup` writes one")
+
+
+def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
+    """Write the files of a backup, for their owner alone; return their names."""
+    names = [name.removeprefix(HOME) for name in archive.namelist() if name.startswith(HOME)]
+    for name in names:
+        parts = PurePosixPath(name).parts
+        if not parts or ".." in parts or name.startswith("/"):
+            raise InvalidValueError(f"the backup names a file outside the directory: {name!r}")
+        path = place.joinpath(*parts)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with archive.open(HOME + name) as source, os.fdopen(descriptor, "wb") as target:
+            shutil.copyfileobj(source, target)
+    return names
+
+
+def _settle(draft: Path, data: str | None, listen: str | None, moved: Places) -> None:
+    """Mark the journals, and note where a partner's table and its node are now."""
+    has_chain = (draft / CHAIN).exists()
+    begun = (one for one in _studies_in(draft) if (one / FOUNDED).exists() or (one / DATABASE).exists())
+    for directory in (draft, *begun):  # `runtime.studies.restored` marks those that begin later
+        with open_store(directory) as store:
+            store.journal.mark_restored(with_chain=has_chain)
+    if has_chain:
+        (draft / BEHIND).touch()
+    if (data or moved) and task_name_in(draft) == CONSORTIUM:
+        raise ConfigurationError(
+            "each study of a consortium has files of its own; leave out --data and --modality, and name "
+            "those that have moved with `ledgerfed study approve NAME TABLE` afterwards"
+        )
+    startup = remembered(draft)
+    if startup is None:
+        if moved:
+            raise ConfigurationError(f"--modality is for partners; a founder's files stand in {DECISIONS}")
+        if data or listen:
+            raise ConfigurationError(
+                f"--data and --listen are for partners; a founder's table and address stand in {DECISIONS}"
+            )
+        return
+    if (data or moved) and not startup.source.place:
+        raise ConfigurationError(
+            "this member's client reads its own data; leave out --data and --modality, and give "
+            "`ledgerfed up` the --client and --option that have changed"
+        )
+    source = startup.source if data is None else replace(startup.source, place=data).resolved()
+    places = {**startup.modalities, **moved}
+    address = usual_address(draft, listen) if listen else startup.address
+    remember(draft, replace(startup, source=source, address=address, modalities=places))
+    with suppress(NotFoundError):
+        replace(member_data(draft), source=source, modalities=places).write(draft)

@@ -1,0 +1,362 @@
+"""What a member keeps in its node's directory besides its data: its key, the federation file, its address."""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import socket
+import stat
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import asdict, dataclass, field
+from ipaddress import ip_address
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+from zlib import crc32
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
+from ledgerfed.files import replace_file, sync_directory, write_whole
+from ledgerfed.transport import Links
+from ledgerfed.transport.peer import peer_url
+
+if TYPE_CHECKING:
+    from ledgerfed.data.tables.source import Source
+    from ledgerfed.ledger.keys import Signer
+    from ledgerfed.membership.federation_file import FederationFile
+    from ledgerfed.membership.own_client import OwnClient
+    from ledgerfed.membership.settings import Settings
+    from ledgerfed.node.runtime.progress import Reporter
+    from ledgerfed.node.runtime.site import Site
+
+DEFAULT_NODE: Final = Path("ledgerfed-node")
+DEFAULT_FILE: Final = Path("federation.toml")
+KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
+EARLIER: Final = "federation.json"
+"""Where the first release named the federation of a directory, instead of `FOUNDED`."""
+BASIS, ENCODINGS = "basis.json", "encodings"
+"""The basis that a founder has made, and the cache of encoded recordings and images."""
+CLIENT_LOG: Final = "client.log"
+"""What the member's client prints."""
+LOCK: Final = "member.lock"
+MIN_CELL_ACCEPTED: Final = "min_cell.accepted"
+"""It exists unless the site may have relied on an earlier meaning (`runtime.studies.min_cell`)."""
+SEED_FILE: Final = "seed"
+"""Marks the directory of a demonstration, and begins with the seed of its keys."""
+FIRST_PORT, LAST_PORT = 9100, 30_000
+FOUNDER_PORTS: Final = 3
+"""A founder's machine listens for partners, for the other nodes, and for who asks its chain."""
+NODE_PORT, CHAIN_PORT = 1, 2
+"""How far after the partners' door the founder's node and its chain listen."""
+BLOCK_SECONDS: Final = 1.0
+"""Between two blocks of the chain inside a founder's node."""
+_LATER: Final = (
+    *("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet", "client", "mlflow"),
+    "size",
+)
+"""Fields that earlier releases refuse; these still open a directory that needs none of them."""
+_LOST: Final = (
+    "put the file back, `ledgerfed restore` a backup, or have another member run `ledgerfed invite NAME "
+    "--new-key` and join in a new directory"
+)
+_AUTO, _FORMER_DEFAULT, _NAMED = "auto", "ar", "family_is_named"
+"""Earlier releases know no family "auto", so a record says it by having no `family`. They stored "ar" for a
+member that named none, so a record means the autoregression only with the field `_NAMED`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Startup:
+    """What a member's node is started with.
+
+    `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT or a URL; None: nowhere),
+    `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node predicts
+    then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
+    `family` the name of its model family, or "auto". `modalities` has the member's file of each.
+    `client` names the member's own code and options.
+    """
+
+    rpc: str
+    address: str | None
+    source: Source
+    news_rows: int
+    horizon: int
+    links: Links
+    anchor_chain: str = ""
+    family: str = _AUTO
+    modalities: Mapping[str, str] = field(default_factory=dict)
+    client: OwnClient | None = None
+
+    @property
+    def url(self) -> str | None:
+        """Where others dial the node."""
+        return None if self.address is None else peer_url(self.address)
+
+    @property
+    def bind(self) -> str | None:
+        """Where the node listens for them, as HOST:PORT."""
+        return None if self.address is None else listening(self.address)
+
+    def site(self, home: Path, tell: Reporter) -> Site:
+        """Return what the member of this directory brings to its task."""
+        from ledgerfed.membership.own_client import OwnClient
+        from ledgerfed.node.runtime.site import Site
+
+        return Site(
+            home=home,
+            source=self.source,
+            tell=tell,
+            modalities=self.modalities,
+            client=self.client or OwnClient(),
+            options={"family": self.family, "news_rows": self.news_rows, "horizon": self.horizon},
+        )
+
+
+def startup_of(decisions: Settings, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
+    """Return what a node starts with under these decisions."""
+    options = {"news_rows": 1, "horizon": 1} | decisions.startup_options()
+    return Startup(
+        rpc=rpc,
+        address=address,
+        source=decisions.source_of(source),
+        news_rows=options["news_rows"],
+        horizon=options["horizon"],
+        links=links,
+        anchor_chain=decisions.anchor_chain,
+    )
+
+
+def make_private(home: Path) -> None:
+    """Make a node's directory, or take from others what rights they have in it: they could read the password
+    of its key, a database's password in the place of its table, and its results.
+
+    A key file that others may read is left as it is: whoever opens it is told (`ledger.read_keystore`).
+    """
+    from ledgerfed.store.directory_version import require_known
+    from ledgerfed.store.workspace import DATABASE_FILE
+
+    require_known(home)
+    home.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if os.name != "posix":  # rights on Windows come from the directory above
+        return
+    for path in (home, home / PASSWORD, home / JOINED, *home.glob(f"{DATABASE_FILE}*")):
+        with suppress(FileNotFoundError):
+            found = path.stat()
+            if found.st_mode & 0o077 and found.st_uid == os.geteuid():  # a volume may be somebody else's
+                path.chmod(stat.S_IMODE(found.st_mode) & ~0o077)
+
+
+@contextmanager
+def held(home: Path) -> Iterator[None]:
+    """Lock a node's directory against other processes and threads, and close it to other users."""
+    from ledgerfed.store.lock import locked
+    from ledgerfed.store.study_folders import consortium_home
+
+    home = consortium_home(home)
+    with ExitStack() as stack:
+        try:
+            make_private(home)
+            stack.enter_context(locked(home / LOCK, wait=False))
+        except BlockingIOError as error:
+            raise ConfigurationError(
+                f"another process runs the node of {home}; stop it first, or choose another with --dir"
+            ) from error
+        yield
+
+
+def own_signer(home: Path) -> Signer:
+    """Return the member's key; only a new directory gets one, and it never leaves the directory.
+
+    The key file is encrypted with a random password in a file beside it, which only its owner may read.
+    Raises:
+        NotFoundError: a node has used the directory, and its key or its password is not there.
+    """
+    from ledgerfed.ledger.keys import read_keystore, write_keystore
+    from ledgerfed.store.lock import locked
+    from ledgerfed.store.study_folders import consortium_home
+
+    home = consortium_home(home)
+    key, password = home / KEY, home / PASSWORD
+    make_private(home)
+    introduce_member(home)
+    with locked(home / "key.lock"):  # `invite` and `up` may both be the first
+        require_key_kept(home)
+        if not key.exists():
+            fresh, draft = secrets.token_hex(32), home / f".{PASSWORD}"
+            write_whole(draft, f"{fresh}\n".encode(), private=True)
+            write_keystore(key, os.urandom(32), fresh)
+            write_whole(home / MIN_CELL_ACCEPTED, b"")
+        if not password.exists():  # only now: a password without its key tells that the key was lost
+            replace_file(home / f".{PASSWORD}", password)
+            sync_directory(home)
+    return read_keystore(key, password.read_text("utf-8", "replace").strip())
+
+
+def introduce_member(home: Path) -> None:
+    """Let this process dial one ports as the member of a directory; its key is read only then."""
+    from ledgerfed.node.runtime.storage.caller import DirectoryCaller
+    from ledgerfed.store.study_folders import consortium_home
+    from ledgerfed.transport.tunnel.callers import introduce
+
+    introduce(DirectoryCaller(consortium_home(home).absolute() / KEY, own_signer))
+
+
+def require_key_kept(home: Path) -> None:
+    """Raise NotFoundError if a directory that has been used lacks its key, or the key's password."""
+    from ledgerfed.store.study_folders import consortium_home
+
+    home = consortium_home(home)
+    if (home / KEY).exists():
+        if not any((home / name).exists() for name in (PASSWORD, f".{PASSWORD}")):
+            raise NotFoundError(f"{home / PASSWORD} is missing, and {KEY} does not open without it; {_LOST}")
+    elif (home / SEED_FILE).exists():
+        raise NotFoundError(f"{home} is a demonstration and has no key; name a node's directory with --dir")
+    elif any((home / name).exists() for name in (PASSWORD, JOINED, "guests.json")):
+        raise NotFoundError(f"{home / KEY} is missing, and no new key is made in its place; {_LOST}")
+    elif any((home / name).exists() for name in ("founded.json", EARLIER, "ledgerfed.sqlite")):
+        raise NotFoundError(
+            f"{home} holds a federation but no {KEY}, and no new key is made there; start it with "
+            f"`ledgerfed node --keystore FILE` if that is where its key is, or {_LOST}"
+        )
+
+
+def founded(home: Path, rpc: str | None = None) -> FederationFile | None:
+    """Return the federation that the member belongs to, None before it is founded.
+
+    A directory of the first release gets its federation file now; that may take the chain at `rpc`.
+    ConfigurationError: the file is damaged.
+    """
+    from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
+    from ledgerfed.store.directory_version import require_known
+
+    require_known(home)
+    introduce_member(home)
+    if (home / FOUNDED).exists():
+        return read_federation_file(home / FOUNDED)
+    if (home / EARLIER).exists():
+        from ledgerfed.node.runtime.storage.first_directory import federation_file_of
+
+        file = federation_file_of(home / EARLIER, rpc)
+        write_federation_file(home / FOUNDED, file)
+        return file
+    return None
+
+
+def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
+    """Return the federation of a member, or of a demonstration; NotFoundError: there is none yet."""
+    file = founded(home, rpc)
+    if file is None:
+        raise NotFoundError(
+            f"{home} holds no federation yet; name the directory of a node, a demonstration or a simulation "
+            "with --dir"
+        )
+    return file
+
+
+def write_record(path: Path, record: Any) -> None:
+    """Write a dataclass as a private JSON file, without the `_LATER` fields that are empty."""
+    found = asdict(record, dict_factory=_needed)
+    write_whole(path, json.dumps(found, indent=1).encode(), private=True)
+
+
+def _needed(fields: list[tuple[str, Any]]) -> dict[str, Any]:
+    needed = {name: value for name, value in fields if name not in _LATER or value not in ({}, None)}
+    if needed.get("family") == _AUTO:
+        del needed["family"]
+    return needed | ({_NAMED: True} if needed.get("family") == _FORMER_DEFAULT else {})
+
+
+def read_record(path: Path) -> dict[str, Any]:
+    """Return the fields that `write_record`, or an earlier release, has written."""
+    fields = {**json.loads(path.read_text("utf-8"))}
+    if not fields.pop(_NAMED, False) and fields.get("family") == _FORMER_DEFAULT:
+        del fields["family"]
+    return fields
+
+
+def remember(home: Path, startup: Startup) -> None:
+    """Keep what a partner's node is started with, so that `ledgerfed up` starts it again."""
+    write_record(home / JOINED, startup)
+
+
+def remembered(home: Path) -> Startup | None:
+    """Return what a partner's node is started with, None in a founder's directory and in a new one."""
+    from ledgerfed.data.tables.source import Source
+    from ledgerfed.membership.own_client import OwnClient
+    from ledgerfed.store.directory_version import from_fields, require_known
+
+    require_known(home)
+    path = home / JOINED
+    try:
+        document = read_record(path)
+        contacts = tuple(document["links"]["contacts"])
+        links = from_fields(Links, document["links"] | {"contacts": contacts}, path)
+        source = from_fields(Source, document["source"], path)
+        client = from_fields(OwnClient, document["client"], path) if "client" in document else None
+        return from_fields(Startup, document | {"source": source, "links": links, "client": client}, path)
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, TypeError, KeyError, InvalidValueError) as error:
+        raise ConfigurationError(f"{home / JOINED} is damaged; join again: {error}") from error
+
+
+def bound(host: str) -> str:
+    """Return the local address to listen on for others who reach this machine as `host`.
+
+    "::" stands for all addresses, those of IPv4 too.
+    """
+    if host == "localhost":
+        return "127.0.0.1"
+    try:
+        found = ip_address(host)
+    except ValueError:  # a name may stand for addresses of either kind
+        return "::" if _has_ipv6() else "0.0.0.0"
+    return host if found.is_loopback else "::" if found.version == 6 else "0.0.0.0"
+
+
+def _has_ipv6() -> bool:
+    try:
+        with socket.socket(socket.AF_INET6) as probe:
+            probe.bind(("::", 0))
+    except OSError:
+        return False
+    return True
+
+
+def listening(address: str) -> str:
+    """Return where to listen, as HOST:PORT, for others who reach this machine at `address`."""
+    host, _, port = address.rpartition(":")
+    local = bound(host.strip("[]"))
+    return f"[{local}]:{port}" if ":" in local else f"{local}:{port}"
+
+
+def free_ports(count: int, file: Path) -> int:
+    """Return the first of `count` neighbouring ports of this machine that nobody listens on.
+
+    Where it looks first follows from the founders' `file`: of two federations that are founded here at once,
+    neither may listen yet.
+    """
+    places = range(FIRST_PORT, LAST_PORT, 10)
+    start = crc32(str(file.resolve()).encode())
+    for step in range(len(places)):
+        first = places[(start + step) % len(places)]
+        try:
+            with ExitStack() as stack:
+                for port in range(first, first + count):
+                    stack.enter_context(socket.socket()).bind(("127.0.0.1", port))
+        except OSError:
+            continue
+        return first
+    raise ConfigurationError(f"no free ports from {FIRST_PORT} on; end some of what listens there")
+
+
+def require_home(home: Path) -> None:
+    """Raise NotFoundError unless a founder's or partner's node has a key there."""
+    from ledgerfed.store.directory_version import require_known
+    from ledgerfed.store.study_folders import consortium_home
+
+    home = consortium_home(home)
+    require_known(home)
+    if not (home / SEED_FILE).exists():
+        require_key_kept(home)
+    if not (home / KEY).exists():
+        raise NotFoundError(f"no node has been started in {home}; name its directory with --dir")

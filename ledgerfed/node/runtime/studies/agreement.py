@@ -1,0 +1,189 @@
+"""A running node's part in agreeing on studies. It has a thread of its own, so no training delays it.
+
+Rules:
+- the proposer's node deploys a study once its charter is due;
+- a node declines what is against its site's policy, and starts no such study of its own;
+- a node takes a study up only if its member has approved it here;
+- a study that is closed gets its final bundle;
+- what fails for one study is told, tried again after a pause, and holds up no other.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from typing import Final
+
+from ledgerfed.ledger.rpc import pausing_by
+from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.node.runtime.control import Stopped
+from ledgerfed.node.runtime.running import DutyStep, Running
+from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
+from ledgerfed.node.runtime.studies.declining import Declining
+from ledgerfed.node.runtime.studies.deploying import deploy_study, take_up
+from ledgerfed.node.runtime.studies.exchange import StudyExchange
+from ledgerfed.node.runtime.studies.final_bundle import FinalBundles
+from ledgerfed.node.runtime.studies.restored import may_start
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.charter import Charter, Stance
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.store.study_folders import study_held
+
+LOOK_SECONDS: Final = 0.5
+FIRST_RETRY, LONGEST_RETRY = 0.5, 60.0
+_SAID: Final = {
+    Stance.APPROVE: "approves",
+    Stance.DECLINE: "declines",
+    Stance.LEAVE: "leaves",
+    Stance.CLOSE: "votes to close",
+}
+
+
+@contextmanager
+def agreement_duty(running: Running) -> Iterator[DutyStep]:
+    """Exchange the studies' documents, start those of this member, and take up those that it has approved."""
+    agreement = _Agreement(running)
+    thread = threading.Thread(target=agreement.run, name="study agreement", daemon=True)
+    thread.start()
+    try:
+        yield agreement.note_members
+    finally:
+        agreement.over.set()
+        thread.join()
+        agreement.bundles.join()
+
+
+class _Agreement:
+    def __init__(self, running: Running) -> None:
+        self.over = threading.Event()
+        self._running, self._me = running, running.setup.signer.address
+        self._control = replace(running.control, stop=self.over)
+        self._book = StudyBook(running.home)
+        self.bundles = FinalBundles(running.setup.rpc, self._control)
+        self._exchange = StudyExchange(
+            self._book,
+            running.transport,
+            consortium=running.setup.file.federation,
+            index=running.agent.index,
+            on_refused=self._refused,
+        )
+        self._declining = Declining(running.home, self._me, self._control.tell)
+        self._present: tuple[bytes, ...] = ()
+        self._ever: frozenset[bytes] = frozenset()
+        self._asked: set[str] = set()
+        self._told = {record.name: record for record in self._book.read().values()}
+        self._retries: dict[str, tuple[float, float]] = {}
+
+    def note_members(self) -> None:
+        """Take the members from the chain; only the node's own thread may read its view."""
+        view = self._running.agent.view
+        if view.members != self._present:
+            self._ever = self._ever.union(*(epoch.members for epoch in view.epochs)) - {VACANT}
+            self._present = view.members
+
+    def run(self) -> None:
+        with suppress(Stopped), pausing_by(self._control.pause):
+            while True:
+                self._guarded("", self._look)
+                self._control.pause(LOOK_SECONDS)
+
+    def _look(self) -> None:
+        if not self._present:
+            return
+        records = self._exchange.look(self._ever)
+        for name, error in self._book.damaged.items():
+            self._control.tell.once("trouble", str(error), study=name)
+        self._declining.look()
+        for record in records:
+            self._tell_news(record)
+            self._guarded(record.name, partial(self._advance, record))
+
+    def _guarded(self, study: str, work: Callable[[], None]) -> None:
+        due, pause = self._retries.get(study, (0.0, FIRST_RETRY))
+        if time.monotonic() < due:
+            return
+        try:
+            work()
+        except Exception as error:  # noqa: BLE001 - a task may raise anything, and all studies need this
+            self._retries[study] = time.monotonic() + pause, min(2 * pause, LONGEST_RETRY)
+            what = f"the study {study!r} cannot start yet" if study else "studies cannot be exchanged"
+            self._control.tell.once("trouble", f"{what}: {error}", study=study or None)
+        else:
+            self._retries.pop(study, None)
+
+    def _advance(self, record: StudyRecord) -> None:
+        tell, folder = self._control.tell, record.folder
+        self.bundles.look(record)
+        record = self._declining.answered(record)
+        is_own = record.proposal.author == self._me
+        charter = record.due_charter(self._present, int(time.time())) if is_own else None
+        if charter is not None and self._may_start(record, charter):
+            start = deploy_study(self._running, record, charter, self._control.pause)
+            record = self._book.record_in(folder)
+            if record.stage is Stage.PROPOSED:  # its member may have withdrawn it meanwhile
+                self._book.add_start(record, start)
+                record = self._book.record_in(folder)
+        if not self._has_part(record) or (folder / FOUNDED).exists():
+            return
+        if (folder / JOINED).exists():
+            with suppress(BlockingIOError), study_held(folder, wait=False):
+                if self._has_part(self._book.record_in(folder)):  # it may have been erased since the look
+                    take_up(self._running, record)
+        elif record.runs_at(self._me):
+            said = (
+                f"you have approved {record.name!r}, but {folder / JOINED}, which names your files, is lost"
+            )
+            remedy = f"name them again with `ledgerfed study approve {record.name} TABLE`, or leave the study"
+            tell.once("trouble", f"{said}; {remedy}", study=record.name)
+
+    def _may_start(self, record: StudyRecord, charter: Charter) -> bool:
+        caught_up = self._exchange.caught_up()
+        heard = [address for index, address in enumerate(self._present) if index in caught_up]
+        if may_start(self._running.store.journal, charter, heard):
+            return True
+        said = f"this directory was restored, and asks the members of {record.name!r} whether it has started"
+        self._control.tell.once("waiting", f"{said}; their nodes must run", study=record.name)
+        return False
+
+    def _has_part(self, record: StudyRecord) -> bool:
+        """Return whether this node has a part in a study; a leaver's is to sign its own removal."""
+        return record.stage is Stage.STARTED and self._me in record.founders and not record.is_erased
+
+    def _tell_news(self, record: StudyRecord) -> None:
+        before, name = self._told.get(record.name), record.name
+        tell = partial(self._control.tell, study=name)
+        if record.waits_for(self._me) and name not in self._asked:
+            self._asked.add(name)
+            who = self._name(record.proposal.author)
+            said = f"{who} proposes the study {name!r}; `ledgerfed study show {name}` says what it needs"
+            tell("proposed", said)
+        if record is before:
+            return
+        self._told[name] = record
+        known = () if before is None else before.answers
+        for answer in (one.answer for one in record.answers if one not in known):
+            why = f": {answer.reason}" if answer.reason else ""
+            who = self._name(answer.author)
+            tell("answered", f"{who} {_SAID[answer.stance]} {name!r}{why}", member=who, stance=answer.stance)
+        if before is not None and record.stage is before.stage:
+            return
+        if record.stage is Stage.STARTED and record.start is not None:
+            members, contract = [*map(self._name, record.founders)], to_hex(record.start.start.contract)
+            said = f"the study {name!r} has started with {', '.join(members)}: contract {contract}"
+            tell("study started", said, members=members, contract=contract)
+        elif record.stage is not Stage.PROPOSED:
+            tell(f"study {record.stage}", f"the study {name!r} is {record.stage}")
+
+    def _refused(self, sender: int, error: Exception) -> None:
+        who = self._name(self._present[sender]) if sender < len(self._present) else f"member {sender}"
+        self._control.tell.once("trouble", f"a study's document from {who} is rejected: {error}")
+
+    def _name(self, address: bytes) -> str:
+        file = require_founded(self._running.home)
+        return file.names[file.addresses.index(address)] if address in file.addresses else to_hex(address)

@@ -1,0 +1,439 @@
+"""A member proposes a study, or answers a proposal. Its node, now or when it next runs, tells the others."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.declared_sizes import own_stake_in_words
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.join_client import require_named
+from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import (
+    configuration_for,
+    planned_configuration,
+    require_fit_for_study,
+    settings_of,
+)
+from ledgerfed.membership.studies.outline import Outline
+from ledgerfed.membership.studies.policy import read_policy
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.table_options import valid_source
+from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS, known_place
+from ledgerfed.node.runtime.founding import measured_block_seconds
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.site import Site, founders_site
+from ledgerfed.node.runtime.storage.directory import (
+    own_signer,
+    remember,
+    require_founded,
+    require_home,
+    startup_of,
+)
+from ledgerfed.node.runtime.storage.inputs import require_table_spared
+from ledgerfed.node.runtime.studies.site_view import admitted, require_allowed
+from ledgerfed.node.runtime.task import task_for, task_named
+from ledgerfed.protocol.canonical import canonical_json
+from ledgerfed.protocol.charter import (
+    FEWEST_IN_STUDY,
+    Answer,
+    SignedAnswer,
+    SignedProposal,
+    Stance,
+    StudyProposal,
+    require_study_name,
+    study_digest,
+)
+from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.protocol.totals import Stake
+from ledgerfed.store.chain_place import remembered_chain
+from ledgerfed.store.study_folders import STUDIES
+from ledgerfed.transport import Links
+
+USUAL_LEAST: Final = 4
+"""A study starts with so many members, or all that are invited: four tolerate a faulty one."""
+USUAL_DAYS, MOST_DAYS = 14.0, 365.0
+BLOCK_TIME_LEEWAY: Final = 4
+"""By this factor a proposer's measurement of an external chain may differ from an approver's."""
+_DAY: Final = 86_400
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Offer:
+    """What a proposer says besides the settings.
+
+    `invited` are members' names, none for all. The study starts with at `least` so many members, and waits so
+    many `days` for answers. `predecessor` names the study that it succeeds.
+    """
+
+    name: str
+    purpose: str
+    invited: Sequence[str] = ()
+    least: int | None = None
+    days: float = USUAL_DAYS
+    predecessor: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Contribution:
+    """What a site brings to a study; the fields are those of a `Partner`.
+
+    Its approval holds for a study of at `least` so many members. It accepts that the difference from an
+    earlier study shows the figures of the members named in `expose`, and of those that it has named before.
+    """
+
+    source: Source
+    modalities: Places = field(default_factory=dict)
+    client: OwnClient = field(default_factory=OwnClient)
+    family: str | None = None
+    other_size: bool = False
+    task: str | None = None
+    least: int = FEWEST_IN_STUDY
+    expose: Sequence[str] = ()
+
+
+def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
+    """Return the addresses that an offer invites, the proposer's first, and with how few the study starts.
+
+    Raises:
+        ConflictError: a study has that name.
+        LedgerFedError: the offer is wrong.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    if book.is_taken(require_study_name(offer.name)):
+        raise ConflictError(f"there is a study {offer.name!r} already; choose another name")
+    if not 0 <= offer.days <= MOST_DAYS:
+        raise InvalidValueError(f"a proposal waits 0 to {MOST_DAYS:g} days for answers, got {offer.days}")
+    invited = _invited(file, signer.address, offer.invited)
+    least = min(USUAL_LEAST, len(invited)) if offer.least is None else offer.least
+    _require_least(least, len(invited))
+    return invited, least
+
+
+def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) -> StudyRecord:
+    """Sign a proposal with the settings and the files of a `founder`, and this member's approval of it.
+
+    Raises:
+        ConflictError: a study has that name.
+        LedgerFedError: the offer, the settings or the files are wrong; nothing is kept.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    invited, least = invited_to(home, offer)
+    if founder.task_name == CONSORTIUM:
+        raise ConfigurationError("a study needs a task; name your table, and a --task")
+    predecessor = None if offer.predecessor is None else _predecessor(book, file, offer.predecessor)
+    decisions = replace(founder.decisions, name=offer.name, members=len(invited))
+    require_fit_for_study(decisions, offer.name)
+    task, now = task_named(founder.task_name), int(time.time())
+    is_embedded = known_place(book.home, file) is not None
+    seconds = BLOCK_SECONDS[file.federation.chain_id] if is_embedded else _block_seconds(book.home)
+    proposal = StudyProposal(  # before the files are read, which may take long
+        federation=file.federation,
+        name=offer.name,
+        purpose=" ".join(offer.purpose.split()),
+        task=founder.task_name,
+        settings="",
+        planned=bytes(32),
+        invited=invited,
+        least=least,
+        time=now,
+        deadline=now + round(offer.days * _DAY),
+        block_millis=round(1000 * seconds),
+        is_embedded=is_embedded,
+        predecessor=predecessor,
+    )
+    require_table_spared(book.home, founder.source.place, *founder.places.values())
+    require_allowed(book.home, offer.name, Outline(task=founder.task_name), len(invited))
+    with book.draft() as folder:
+        founder = task.found(folder, replace(founder, decisions=decisions), tell)
+        stake = task.stake(founders_site(folder, founder, tell), founder.decisions)
+        _tell_stake(stake, founder.decisions, tell)
+        proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
+        config = configuration_for(proposal, len(invited))
+        proposal = replace(proposal, planned=config.hash())
+        configuration_for(proposal, least)  # the settings must also hold with the fewest members
+        startup = replace(
+            startup_of(founder.decisions, "", None, founder.source.resolved(), Links()),
+            family=founder.family,
+            modalities=resolved_places(founder.places),
+            client=founder.client and founder.client.resolved(Path.cwd()),
+        )
+        remember(folder, startup)
+        signed = SignedProposal(proposal, signer.sign_digest(study_digest(file.federation, proposal)))
+        with admitted(proposal, config, startup.site(folder, tell)):
+            record = StudyRecord(folder=folder, signed=signed)
+            approval = _signed(
+                signer, record, Stance.APPROVE, stake=stake, least=read_policy(book.home).least_members
+            )
+            return book.add_proposal(signed, folder, approval)
+
+
+def require_approvable(home: Path, name: str) -> bool:
+    """Return whether this member is in a study already; raises as `approve_study` if it cannot take part."""
+    book = StudyBook(home)
+    _, signer = _member_of(book.home)
+    record = _named(book, name)
+    _require_open(record, signer.address)
+    return record.runs_at(signer.address)
+
+
+def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) -> StudyRecord:
+    """Check a site's files against a proposal, keep where they are, and sign its approval.
+
+    A member of a study that has started only corrects where its files are, and signs whom it exposes.
+    Raises:
+        ConflictError: the study takes no approval, or none of this member; or the site's policy refuses it.
+        LedgerFedError: the files or options do not fit the study; nothing is signed.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    record = _named(book, name)
+    _require_open(record, signer.address)
+    proposal, folder, exposed = record.proposal, record.folder, _exposed(file, brought.expose)
+    _require_least(brought.least, len(proposal.invited))
+    require_allowed(book.home, name, Outline.proposed(proposal), len(proposal.invited))
+    require_named(proposal.task, brought.task)
+    _require_true_chain(book.home, record)
+    settings, config = settings_of(proposal), planned_configuration(proposal)
+    task, places = task_for(config), (valid_source(brought.source).place, *brought.modalities.values())
+    require_table_spared(book.home, *places)
+    options = {"family": brought.family, "other_size": brought.other_size}
+    site = Site(
+        home=folder,
+        source=brought.source,
+        tell=tell,
+        modalities=brought.modalities,
+        client=brought.client.resolved(Path.cwd()),
+        options={option: value for option, value in options.items() if value},
+    )
+    task.check(site, settings)
+    stake = task.stake(site, settings)
+    usual = startup_of(settings, "", None, brought.source, Links())
+    startup = replace(
+        usual,
+        source=replace(brought.source.resolved(), country=usual.source.country),
+        family=brought.family or usual.family,
+        modalities=resolved_places(brought.modalities),
+    )
+    startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
+    record = book.record_in(folder)
+    _require_open(record, signer.address)  # it may have started while the files were read
+    least = max(brought.least, read_policy(book.home).least_members)
+    needs_vote = settings.agrees_on_sizes and record.start is not None  # its node names the vote
+    is_signed = _is_approved(record, signer.address, None if needs_vote else stake, least)
+    with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
+        remember(folder, startup)
+        newest = record.newest(signer.address)
+        before = newest.answer.exposes if newest and newest.answer.stance is Stance.APPROVE else ()
+        if is_signed and newest is not None:  # any other would take a member out of a study that has started
+            stake, least = newest.answer.stake, newest.answer.least
+        else:
+            _tell_stake(stake, settings, tell)
+        if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
+            approval = _signed(signer, record, Stance.APPROVE, stake=stake, least=least, exposes=exposes)
+            book.add_answer(record, approval)
+    return book.record_in(folder)
+
+
+def answer_study(
+    home: Path, name: str, stance: Stance, reason: str = "", expose: Sequence[str] = ()
+) -> StudyRecord:
+    """Sign that this member declines a study, leaves it, or votes to close it; again, nothing changes.
+
+    Declining a study that has started is leaving it, and the other way round. A member that names itself in
+    `expose` allows that the difference from an earlier study shows its figures.
+    Raises:
+        ConflictError: the member has no part in the study, or closes another's proposal.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    record, me, exposes = _named(book, name), signer.address, _exposed(file, expose)
+    _require_invited(record, me)
+    if {*exposes} - {me}:
+        raise InvalidValueError(
+            f"a site that takes no part can only --expose itself, got {', '.join(expose)}"
+        )
+    if stance is Stance.APPROVE:
+        raise InvalidValueError("an approval needs the site's files; call `approve_study`")
+    if stance is not Stance.CLOSE:
+        stance = Stance.LEAVE if me in record.founders else Stance.DECLINE
+    elif record.start is None and me != record.proposal.author:
+        raise ConflictError(f"{name!r} has not started, and only its proposer can withdraw it; decline it")
+    elif record.start is not None and (me not in record.founders or me in record.leavers):
+        raise ConflictError(f"you are no member of {name!r}, so you have no vote on closing it")
+    elif record.start is None:
+        stance = Stance.DECLINE  # a withdrawal, which nobody can take for a vote on a study that has started
+    is_said = me in record.closers if stance is Stance.CLOSE else record.stance_of(me) is stance
+    newest = record.newest(me)
+    if not is_said or (exposes and newest is not None and not newest.answer.exposes):
+        said = " ".join(reason.split()) or (newest.answer.reason if is_said and newest else "")
+        book.add_answer(record, _signed(signer, record, stance, reason=said, exposes=exposes))
+    return book.record_in(record.folder)
+
+
+def hurry_study(home: Path, name: str) -> StudyRecord:
+    """Let a study start with those who have approved so far; ConflictError: it cannot."""
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    record = _named(book, name)
+    if signer.address != record.proposal.author:
+        raise ConflictError(f"only the member that has proposed {name!r} can start it; ask that one")
+    if record.stage is not Stage.PROPOSED:
+        raise ConflictError(f"{name!r} is {record.stage} already")
+    if record.possible_charter(file.addresses) is None:
+        raise ConflictError(
+            f"too few members have approved {name!r}; `ledgerfed study show {name}` says who is missing"
+        )
+    book.hurry(record)
+    return book.record_in(record.folder)
+
+
+def _member_of(home: Path) -> tuple[FederationFile, Signer]:
+    require_home(home)
+    file, signer = require_founded(home), own_signer(home)
+    if signer.address not in file.addresses:
+        raise NotFoundError(f"the key of {home} is no member of {file.config.name!r}, and can sign nothing")
+    return file, signer
+
+
+def _named(book: StudyBook, name: str) -> StudyRecord:
+    """Return a study that was proposed; ConflictError: the name is the root study's."""
+    if book.is_taken(name) and not (book.home / STUDIES / name).exists():
+        raise ConflictError(
+            f"{name!r} runs on the consortium's own contract, so all members are in it and none answers; "
+            "`ledgerfed remove` takes a member out of the consortium"
+        )
+    return book.named(name)
+
+
+def _require_least(least: int, invited: int) -> None:
+    if not FEWEST_IN_STUDY <= least <= invited:
+        raise InvalidValueError(
+            f"--least is from {FEWEST_IN_STUDY} to the {invited} members that are invited, got {least}; "
+            "correct it, or let the proposer invite more"
+        )
+
+
+def _is_approved(record: StudyRecord, member: bytes, stake: Stake | None, least: int) -> bool:
+    """Return whether an approval stands as it would be signed now, or the study has started with it.
+
+    Raises:
+        ConflictError: it has started, and the approval does not cover this stake.
+    """
+    newest = record.newest(member)
+    if newest is None or newest.answer.stance is not Stance.APPROVE:
+        return False
+    signed = newest.answer.stake
+    if record.start is None:
+        return (signed, newest.answer.least) == (stake, least)
+    if signed is not None and stake is not None and stake.size > signed.size:
+        raise ConflictError(
+            f"{record.name!r} has started with at most {signed.size} rows of yours, and these files need the "
+            f"size {stake.size}; name those that you approved, or propose a successor"
+        )
+    return True
+
+
+def _addresses(file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of these members, in the consortium's order; NotFoundError: one is none."""
+    places = file.places
+    for name in names:
+        if name not in places:
+            raise NotFoundError(f"no member is called {name!r:.80}; the members are {', '.join(places)}")
+    return tuple(file.addresses[index] for name, index in places.items() if name in names)
+
+
+def _exposed(file: FederationFile, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of members by their names; one that has left the consortium has only that."""
+    former = (from_hex("--expose", name, 20) for name in names if name.startswith("0x"))
+    return *_addresses(file, [name for name in names if not name.startswith("0x")]), *former
+
+
+def _invited(file: FederationFile, proposer: bytes, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of the proposer and of these members, or all, in the consortium's order."""
+    others = [address for address in _addresses(file, names or [*file.places]) if address != proposer]
+    if not others:
+        raise InvalidValueError("a study needs a partner; invite another member than yourself")
+    return proposer, *others
+
+
+def _predecessor(book: StudyBook, file: FederationFile, name: str) -> bytes:
+    """Return the hash of a study's proposal; for the one on the consortium's contract, its genesis."""
+    is_roots = name == file.config.name and file.config.task_name != CONSORTIUM
+    return file.genesis_transcript if is_roots else book.named(name).proposal.hash()
+
+
+def _block_seconds(home: Path) -> float:
+    if (url := remembered_chain(home)) is None:
+        raise NotFoundError(f"{home} has reached no chain yet; start its node once with `ledgerfed up`")
+    return measured_block_seconds(JsonRpc(url), time.sleep)
+
+
+def _require_true_chain(home: Path, record: StudyRecord) -> None:
+    """Refuse a proposal that misstates the chain: the time to send, score and object follows from that."""
+    proposal, file = record.proposal, require_founded(home)
+    stated, is_embedded = proposal.block_millis / 1000, known_place(home, file) is not None
+    seconds = BLOCK_SECONDS[file.federation.chain_id] if is_embedded else _block_seconds(home)
+    leeway = 1 if is_embedded else BLOCK_TIME_LEEWAY
+    if proposal.is_embedded != is_embedded or not seconds / leeway <= stated <= seconds * leeway:
+        raise InvalidValueError(
+            f"{record.name!r} is proposed for another chain or block time ({stated:g} s) than this site "
+            f"finds ({seconds:g} s); decline it, and ask for a new proposal"
+        )
+
+
+def _tell_stake(stake: Stake | None, settings: Settings, tell: Reporter) -> None:
+    if stake is not None:
+        tell("size", own_stake_in_words(stake, of_network=settings.agrees_on_sizes), **stake.document())
+
+
+def _require_invited(record: StudyRecord, member: bytes) -> None:
+    if member not in record.proposal.invited:
+        raise ConflictError(f"you are not invited to {record.name!r}; propose a successor if you want a part")
+
+
+def _require_open(record: StudyRecord, member: bytes) -> None:
+    _require_invited(record, member)
+    if record.stage is not Stage.PROPOSED and not record.runs_at(member):
+        raise ConflictError(
+            f"{record.name!r} is {record.stage}, and takes no more approvals; propose a successor"
+        )
+
+
+def _signed(
+    signer: Signer,
+    record: StudyRecord,
+    stance: Stance,
+    *,
+    reason: str = "",
+    stake: Stake | None = None,
+    least: int = FEWEST_IN_STUDY,
+    exposes: tuple[bytes, ...] = (),
+) -> SignedAnswer:
+    earlier = [one.answer.number for one in record.answers if one.answer.author == signer.address]
+    answer = Answer(
+        proposal=record.proposal.hash(),
+        author=signer.address,
+        number=max(earlier, default=0) + 1,
+        stance=stance,
+        time=int(time.time()),
+        reason=reason,
+        least=least,
+        stake=stake,
+        exposes=exposes,
+    )
+    return SignedAnswer(answer, signer.sign_digest(study_digest(record.proposal.federation, answer)))

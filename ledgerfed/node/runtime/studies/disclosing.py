@@ -1,0 +1,275 @@
+"""What a study reads at a site, what leaves the site and who can read it, for a data-protection officer.
+
+Rules:
+- it follows from the configuration that this node derives from the settings, never from the purpose;
+- no data are read, and nothing is said of another study;
+- a plug-in is loaded only if the member names it, or has named it when it approved.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass
+from typing import Any, Final
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.data_use import DataUse, Read
+from ledgerfed.membership.disclosure import DISCLOSURES
+from ledgerfed.membership.secure_settings import promises
+from ledgerfed.membership.studies.genesis import configuration_for, configuration_of, planned_configuration
+from ledgerfed.membership.studies.outline import Outline
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.node.runtime.storage.directory import JOINED, founded
+from ledgerfed.node.runtime.task import task_for
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.noise_budget import LIMITS
+from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.protocol.small_federation import caveats, planned_caveats
+from ledgerfed.protocol.task import BUILT_IN, STATISTICS
+
+_NO_BOUND: Final = (
+    "there is no differential privacy: whoever has a patient's record may tell that the patient took part. "
+    "Treat {}, results and audit bundles as personal data"
+)
+_UNREVIEWED: Final = "the composition of secure aggregation has no proof, and has had no outside review"
+_STEERING: Final = (
+    "a member that sends false sums can steer a fit and read single patients of other sites. Tolerating a "
+    "faulty member protects the record, not privacy: approve only with members that you have a data-sharing "
+    "agreement with"
+)
+_FOR_GOOD: Final = (
+    "what has been sent stays with its readers, also if this site leaves or a patient withdraws"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Section:
+    """Some `lines` under a `title`; programs know it by its `key`."""
+
+    key: str
+    title: str
+    lines: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Reader:
+    """What a party can read of this site's part in a study; programs know the party by its `key`."""
+
+    key: str
+    who: str
+    what: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Size:
+    """What holds with so many `members`, and `when` the study has them.
+
+    Any `colluders` of the others can together read this site's update, and a sum has `summands` members or
+    more. Both, and the number of `holders`, are None for open updates and where they are not known.
+    """
+
+    when: str
+    members: int
+    holders: int | None = None
+    colluders: int | None = None
+    summands: int | None = None
+    notes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StudyDisclosure:
+    """The fields up to `delta` are those of an `Outline`.
+
+    Unless it `is_complete`, the configuration could not be derived, and the first of the `limits` says why.
+    """
+
+    task: str
+    privacy: str | None
+    epsilon: str | None
+    delta: str | None
+    is_complete: bool
+    reads: tuple[Read, ...]
+    results: tuple[str, ...] = ()
+    leaves: tuple[str, ...]
+    how_often: tuple[str, ...] = ()
+    readers: tuple[Reader, ...]
+    sizes: tuple[Size, ...]
+    limits: tuple[str, ...]
+
+    def sections(self) -> tuple[Section, ...]:
+        """Return it all in words; a later size has only what differs from the first."""
+        first, *others = self.sizes
+        differing = [tuple(note for note in size.notes if note not in first.notes) for size in others]
+        notes = first.notes, *(lines or ("the same",) for lines in differing)
+        found = (
+            Section("reads", "What is read at this site", tuple(map(str, self.reads))),
+            Section("results", "What is computed", self.results),
+            Section("leaves", "What leaves this site", self.leaves),
+            Section("how_often", "How often", self.how_often),
+            Section("readers", "Who can read it", tuple(f"{one.who}: {one.what}" for one in self.readers)),
+            *(
+                Section(f"size_{size.members}", f"With {size.members} members ({size.when})", lines)
+                for size, lines in zip(self.sizes, notes, strict=True)
+            ),
+            Section("limits", "What is not promised", self.limits),
+        )
+        return tuple(section for section in found if section.lines)
+
+    def lines(self) -> list[str]:
+        """Return the `sections` for a terminal."""
+        return [line for one in self.sections() for line in (f"{one.title}:", *map("  {}".format, one.lines))]
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return asdict(self)
+
+
+def disclosure_of(record: StudyRecord, named: str | None = None) -> StudyDisclosure:
+    """Return the disclosure of a study; `named` is the task that the member has named, if any."""
+    task = record.proposal.task
+    if not may_load(record, named):
+        return _unknown(
+            record,
+            f"{task!r} is no task of this release, and no plug-in is loaded unless you name it; if you trust "
+            f"its code, install it and add --task {task}",
+        )
+    try:
+        sizes = _sizes(record)
+        use = task_for(sizes[0][2]).data_use(sizes[0][2])
+    except LedgerFedError as error:
+        return _unknown(record, f"its settings cannot be used here, so it cannot be approved: {error}")
+    return _known(use, sizes)
+
+
+def may_load(record: StudyRecord, named: str | None) -> bool:
+    """Return whether a study's task is built in, is `named`, or was named when the member approved."""
+    return record.proposal.task in (*BUILT_IN, named) or (record.folder / JOINED).exists()
+
+
+def _counts(record: StudyRecord) -> list[tuple[str, int]]:
+    if record.start is not None:
+        return [("as it started", len(record.founders))]
+    everybody, least = len(record.proposal.invited), record.proposal.least
+    return [
+        ("all who are invited", everybody),
+        *[("the fewest that can start it", least)] * (least < everybody),
+    ]
+
+
+def _sizes(record: StudyRecord) -> list[tuple[str, int, FederationConfig]]:
+    """Return the configurations that the study has, or may begin with."""
+    if (file := founded(record.folder)) is not None:
+        return [("the rules in force", len(file.places), file.config)]
+    if (charter := record.charter) is not None:
+        return [(when, members, configuration_of(charter)) for when, members in _counts(record)]
+    planned_configuration(record.proposal)
+    return [(when, members, configuration_for(record.proposal, members)) for when, members in _counts(record)]
+
+
+def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> StudyDisclosure:
+    configs = [config for _, _, config in sizes]
+    outline = Outline.of(configs[0])
+    held = (line for config in configs for line in DISCLOSURES[config.exchange].holds(config))
+    return StudyDisclosure(
+        task=outline.task,
+        privacy=outline.privacy,
+        epsilon=outline.epsilon,
+        delta=outline.delta,
+        is_complete=True,
+        reads=use.reads,
+        results=use.results,
+        leaves=tuple(dict.fromkeys(held)),
+        how_often=use.how_often,
+        readers=(*_insiders(configs), *_outsiders(has_sizes=bool(configs[0].roster))),
+        sizes=tuple(_size(*size) for size in sizes),
+        limits=(*_limits(outline), _FOR_GOOD),
+    )
+
+
+def _unknown(record: StudyRecord, why: str) -> StudyDisclosure:
+    outline = Outline.proposed(record.proposal)
+    stated = f"its settings state {outline.mode}" + (
+        f", epsilon {outline.epsilon}" if outline.epsilon else ""
+    )
+    return StudyDisclosure(
+        task=outline.task,
+        privacy=outline.privacy,
+        epsilon=outline.epsilon,
+        delta=outline.delta,
+        is_complete=False,
+        reads=(Read("not known: the task's code decides"),),
+        leaves=(f"not known; {stated}, which only the task's code could confirm",),
+        readers=(
+            Reader("members", "the study's members", "count on their reading all that this site sends"),
+            *_outsiders(has_sizes=True),
+        ),
+        sizes=tuple(Size(when=when, members=n, notes=planned_caveats(n)) for when, n in _counts(record)),
+        limits=(why, _FOR_GOOD),
+    )
+
+
+def _size(when: str, members: int, config: FederationConfig) -> Size:
+    if config.privacy is None:  # `caveats` ends with one on sums, and an open update is in none
+        return Size(when=when, members=members, notes=(*promises(config), *caveats(config)[:1]))
+    return Size(
+        when=when,
+        members=members,
+        holders=len(config.committee),
+        colluders=config.readers,
+        summands=config.min_updates,
+        notes=(*promises(config), *caveats(config)),
+    )
+
+
+def _insiders(configs: Sequence[FederationConfig]) -> Iterator[Reader]:
+    """Yield who reads the study's messages and documents; the last configuration has the fewest members."""
+    if configs[0].privacy is None:
+        yield Reader("members", "the study's members", "every update of this site, and the results")
+        what = "every update that a round recorded, and the results"
+    else:
+        yield Reader("members", "the study's members", "every sum, who took part in it, and the results")
+        most, fewest = configs[0].readers, configs[-1].readers
+        if_small = f"; {_colluders(fewest)}, if the study starts with its fewest members" * (fewest < most)
+        yield Reader("colluders", _colluders(most), f"this site's own updates{if_small}")
+        what = "every sum, who took part in it, and the results; no share"
+    if configs[0].task_name != STATISTICS:
+        yield Reader("auditors", "whoever gets an audit bundle or a reader key from a member", what)
+        return
+    yield Reader(
+        "auditors", "whoever gets an audit bundle, or a reader key for exact totals, from a member", what
+    )
+    yield Reader(
+        "public", "readers of a released table, and of any other key", "redacted and rounded results"
+    )
+
+
+def _colluders(count: int) -> str:
+    return "the one other member" if count == 1 else f"{count} holders of shares who collude"
+
+
+def _outsiders(*, has_sizes: bool) -> Iterator[Reader]:
+    size = "; for a plan of sums also each site's size, by default its rows rounded up to a power of two"
+    yield Reader(
+        "consortium",
+        "the consortium's other members, also those who decline",
+        "the proposal with its settings, each site's answer with its reason, and the sender, size and time "
+        f"of the study's messages, which are encrypted for its members{size * has_sizes}",
+    )
+    yield Reader("relays", "relays", "no more than those other members")
+    yield Reader(
+        "chain",
+        "whoever reads the chain",
+        "the members' addresses, the times of rounds, signatures and hashes; no update and no result",
+    )
+
+
+def _limits(outline: Outline) -> Iterator[str]:
+    if outline.task not in BUILT_IN:
+        yield "a plug-in's code runs with the node's rights; ledgerfed cannot check what it reads or sends"
+    if outline.epsilon is None:
+        yield _NO_BOUND.format("updates" if outline.privacy == OPEN else "sums")
+        yield _STEERING
+    else:
+        yield from (limit[0].lower() + limit[1:].removesuffix(".") for limit in LIMITS)
+    if outline.privacy != OPEN:
+        yield _UNREVIEWED

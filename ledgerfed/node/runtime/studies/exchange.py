@@ -1,0 +1,207 @@
+"""Brings the signed documents of all studies to all members of the consortium, also after an absence.
+
+Rules:
+- a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs;
+- a document counts by its author's signature, whoever brings it;
+- a proposal counts if all whom it names are, or were, members; and of one proposer, MOST_OPEN that have not
+  started or been withdrawn;
+- of one proposer's studies that this site has not approved, it keeps MOST_KEPT, with MOST_SETTINGS together;
+- one member gets MOST_FETCHES and about FETCH_SECONDS in a look, and MOST_REFUSALS of its faults are told;
+- an inventory is worked off once, so two nodes that cannot agree do not keep asking each other.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Final
+
+from ledgerfed.errors import ConflictError, InvalidValueError, VerificationError, WaitTimeoutError
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.node.runtime.repeating import Repeater
+from ledgerfed.node.runtime.storage.directory import JOINED
+from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart
+from ledgerfed.protocol.document import Document, Record
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.hashing import Hash, keccak
+from ledgerfed.transport import InProcessTransport
+
+INVENTORY: Final = "study inventory"
+DOSSIER: Final = "study dossier"
+LONGEST_PAUSE: Final = 120.0
+MOST_OPEN: Final = 64
+MOST_KEPT: Final = 256
+MOST_SETTINGS: Final = 1 << 24
+"""Characters."""
+MOST_FETCHES: Final = 16
+FETCH_SECONDS: Final = 1.0
+"""From one member in one look, so that a long inventory or slow answers hold up no other."""
+LONGEST_INVENTORY: Final = 1 << 22
+"""Bytes: some 25,000 studies."""
+MOST_REFUSALS, LONGEST_REFUSAL = 16, 300
+_REFUSED: Final = (InvalidValueError, VerificationError, ConflictError)
+
+
+@dataclass(frozen=True, slots=True)
+class _Holding(Record):
+    proposal: Hash
+    documents: Hash
+
+
+@dataclass(frozen=True, slots=True)
+class _Inventory(Document):
+    """The studies that a node holds; `run` is another after each of its starts."""
+
+    run: Hash
+    studies: tuple[_Holding, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Dossier(Document):
+    signed: SignedProposal
+    answers: tuple[SignedAnswer, ...]
+    start: SignedStart | None
+
+
+class StudyExchange:
+    """Exchanges the `book` of the consortium's member `index`; `on_refused` gets a sender and its fault."""
+
+    def __init__(
+        self,
+        book: StudyBook,
+        transport: InProcessTransport,
+        *,
+        consortium: Federation,
+        index: int,
+        on_refused: Callable[[int, Exception], None],
+    ) -> None:
+        self._book, self._transport = book, transport
+        self._consortium, self._index, self._on_refused = consortium, index, on_refused
+        self._run = os.urandom(32)
+        self._repeater = Repeater(transport, INVENTORY, index, LONGEST_PAUSE)
+        self._records: list[StudyRecord] | None = None
+        self._held: Mapping[bytes, tuple[_Holding, StudyRecord]] = {}
+        self._inventory = b""
+        self._heard: dict[int, _Inventory] = {}
+        self._wanted: dict[int, list[_Holding]] = {}
+        self._members: Collection[bytes] = ()
+        self._refusals = Counter[int]()
+        self._told: set[tuple[int, str]] = set()
+        transport.subscribe(INVENTORY, index)
+        transport.serve(index, DOSSIER, self._serve)
+
+    def look(self, members: Collection[bytes]) -> list[StudyRecord]:
+        """Publish, listen and fetch once, and return all studies; `members` are all that ever were."""
+        if members != self._members:  # a proposal may have named one that was not known yet
+            self._members = members
+            self._wanted = {sender: [*heard.studies] for sender, heard in self._heard.items()}
+        self._take_stock()
+        self._repeater.say(self._inventory)
+        for message in self._transport.receive(INVENTORY, self._index):
+            self._hear(message.sender, message.data)
+        for sender in [*self._wanted]:
+            with suppress(WaitTimeoutError):  # the next look asks again
+                self._fetch(sender)
+        return self._take_stock()
+
+    def caught_up(self) -> set[int]:
+        """Return the members whose documents this node has, as their last inventories list them."""
+        return self._heard.keys() - self._wanted.keys()
+
+    def _take_stock(self) -> list[StudyRecord]:
+        records = [*self._book.read().values()]
+        if records != self._records:
+            holdings = [_holding(record) for record in records]
+            self._records = records
+            self._held = {one.proposal: (one, record) for one, record in zip(holdings, records, strict=True)}
+            self._inventory = _Inventory(self._run, tuple(holdings)).to_bytes()
+        return records
+
+    def _hear(self, sender: int, data: bytes) -> None:
+        try:
+            if len(data) > LONGEST_INVENTORY:
+                raise InvalidValueError(f"an inventory has at most {LONGEST_INVENTORY} bytes")
+            theirs = _Inventory.from_bytes(data)
+        except InvalidValueError as error:
+            self._refuse(sender, error)
+            return
+        if theirs == self._heard.get(sender):
+            return
+        self._heard[sender], self._wanted[sender] = theirs, [*theirs.studies]
+        if not {holding for holding, _ in self._held.values()} <= {*theirs.studies}:
+            self._repeater.again()
+
+    def _fetch(self, sender: int) -> None:
+        wanted, fetches, due = self._wanted[sender], 0, time.monotonic() + FETCH_SECONDS
+        while wanted and fetches < MOST_FETCHES and time.monotonic() < due:
+            holding = wanted[-1]
+            if holding != self._held.get(holding.proposal, (None,))[0]:
+                fetches += 1
+                data = self._transport.request(sender, DOSSIER, holding.proposal, self._index)
+                try:
+                    if data:  # a node that has just started again has none yet, and sends a new inventory
+                        self._keep(_Dossier.from_bytes(data))
+                except _REFUSED as error:
+                    self._refuse(sender, error)
+                self._take_stock()
+            wanted.pop()
+        if not wanted:
+            del self._wanted[sender]
+
+    def _refuse(self, sender: int, error: Exception) -> None:
+        """Tell a fault; its sender chooses part of the words, and must not fill the log with them."""
+        said = str(error)[:LONGEST_REFUSAL]
+        if (sender, said) not in self._told and self._refusals[sender] < MOST_REFUSALS:
+            self._told.add((sender, said))
+            self._refusals[sender] += 1
+            self._on_refused(sender, InvalidValueError(said))
+
+    def _keep(self, dossier: _Dossier) -> None:
+        book, proposal = self._book, dossier.signed.proposal
+        if (held := self._held.get(proposal.hash())) is not None:
+            folder = held[1].folder
+        elif any(name == proposal.name for name in book.damaged):  # a second folder would hide the first
+            return
+        else:
+            self._require_welcome(dossier)
+            with book.draft() as draft:
+                folder = book.add_proposal(dossier.signed, draft).folder
+        before = record = book.record_in(folder)
+        for answer in dossier.answers:  # first: one who has left must not look like a member meanwhile
+            if answer not in record.answers:
+                with suppress(ConflictError):  # its author has said too much, which must not silence others
+                    book.add_answer(record, answer)
+                    record = replace(record, answers=(*record.answers, answer))
+        if dossier.start is not None:
+            book.add_start(before, dossier.start)  # only a withdrawal that was known before counts against it
+
+    def _require_welcome(self, dossier: _Dossier) -> None:
+        proposal = dossier.signed.proposal
+        if proposal.federation != self._consortium or not {*proposal.invited} <= {*self._members}:
+            raise VerificationError(f"the proposal {proposal.name!r} is not among this consortium's members")
+        own = [record for _, record in self._held.values() if record.proposal.author == proposal.author]
+        if dossier.start is None and sum(record.stage is Stage.PROPOSED for record in own) >= MOST_OPEN:
+            raise ConflictError(f"the proposer of {proposal.name!r} has {MOST_OPEN} open proposals already")
+        idle = [one.proposal for one in own if not (one.is_erased or (one.folder / JOINED).exists())]
+        if len(idle) >= MOST_KEPT or sum(len(one.settings) for one in (*idle, proposal)) > MOST_SETTINGS:
+            raise ConflictError(
+                f"this site keeps {len(idle)} studies by the proposer of {proposal.name!r} that it has not "
+                "approved, and takes no more; let another member propose it"
+            )
+
+    def _serve(self, _sender: int, proposal: bytes) -> bytes:
+        if (held := self._held.get(proposal)) is None:
+            return b""
+        record = held[1]
+        return _Dossier(record.signed, record.answers, record.start).to_bytes()
+
+
+def _holding(record: StudyRecord) -> _Holding:
+    answers = b"".join(one.answer.hash() for one in record.answers)
+    start = b"" if record.start is None else record.start.start.hash()
+    return _Holding(record.proposal.hash(), keccak(answers + start))

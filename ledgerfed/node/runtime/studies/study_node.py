@@ -1,0 +1,301 @@
+"""One study at this site, in a thread of the consortium's node.
+
+Rules:
+- a study has its own journal, blobs, shares, results, votes and note. Key, outbox, chain and links are the
+  consortium's;
+- the signed documents are read before anything is sent from the member's data, so a `leave` or a close holds
+  from that moment;
+- whatever fails is told, noted, and tried again after a pause;
+- a study that is closed still fetches its documents and answers the others for a few seconds.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import (
+    ChainAwayError,
+    ChainUnreachableError,
+    ConfigurationError,
+    LedgerFedError,
+    NoMemberError,
+    NotFoundError,
+    StoreError,
+)
+from ledgerfed.ledger.rpc import pausing_by
+from ledgerfed.ledger.shared_rpc import SharedRpc
+from ledgerfed.membership import ballot_box
+from ledgerfed.membership.ballot_box import BallotBox
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.departures import Departures, departures
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.node.rounds.reporting import NO_UPDATE
+from ledgerfed.node.rounds.service import missing_rounds
+from ledgerfed.node.runtime.chain.block_counting import BlockCounting
+from ledgerfed.node.runtime.chain.waiving import WaiverSeat, Waiving
+from ledgerfed.node.runtime.control import Stopped
+from ledgerfed.node.runtime.health.state_reporter import StateReporter
+from ledgerfed.node.runtime.members.roster import Roster
+from ledgerfed.node.runtime.node_setup import NodeSetup, Run
+from ledgerfed.node.runtime.own_task import FIRST_RETRY, Failures, OwnTask
+from ledgerfed.node.runtime.rounds import Connected, Rounds, ledger_of, require_same_federation
+from ledgerfed.node.runtime.running import DutyStep, Running
+from ledgerfed.node.runtime.storage.directory import JOINED, remembered
+from ledgerfed.node.runtime.storage.inputs import file_stamp
+from ledgerfed.node.runtime.studies.reporting import StudyReporter
+from ledgerfed.node.runtime.studies.turns import Turns
+from ledgerfed.store import open_store
+from ledgerfed.store.study_folders import study_held
+from ledgerfed.transport.study_keys import StudyKeys
+from ledgerfed.transport.study_transport import StudyTransport
+
+CLOSING_SECONDS, LONGEST_CLOSING = 5.0, 30.0
+"""A closed study answers the others for so long, and asks for documents that it lacks for so long at most."""
+_HAS_LEFT: Final = "this member has left the study"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Shared:
+    """What all studies of a node use of the `consortium`'s; `members` returns its present addresses."""
+
+    consortium: Connected
+    note: StateReporter
+    keys: StudyKeys
+    rpc: SharedRpc
+    turns: Turns
+    end: Callable[[Exception], None]
+    members: Callable[[], frozenset[bytes]]
+    keep_blocks: Callable[[int], None]
+    waiving: Waiving
+
+
+class StudyNode:
+    """The thread of the study in `folder`; it runs until `stop`, or until the study is over for this site.
+
+    `counts_blocks`: the study needs the chain awake. `is_out`: the chain shows this member as removed.
+    """
+
+    def __init__(self, folder: Path, shared: Shared) -> None:
+        self._folder, self._shared, self._book = folder, shared, StudyBook(folder)
+        self._me = shared.consortium.setup.signer.address
+        tell = StudyReporter(shared.consortium.control.tell, folder.name)
+        self._control = replace(shared.consortium.control, tell=tell, stop=threading.Event())
+        self._joined = file_stamp(folder / JOINED)
+        self._note: StateReporter | None = None
+        self._waiver_seat: WaiverSeat | None = None
+        self._wake: Callable[[], None] = lambda: None
+        self._departures: tuple[object, Departures] = None, Departures()
+        self._seen: object = None
+        self._is_waiting = self.counts_blocks = self.is_out = False
+        self.thread = threading.Thread(target=self._run, name=f"study {folder.name}", daemon=True)
+        self.thread.start()
+
+    def stop(self) -> None:
+        """Let the thread end soon."""
+        self._control.stop.set()
+        self._wake()
+
+    def tend(self, record: StudyRecord | None) -> None:
+        """Keep the study's note current, and let the thread know of what has changed in its folder."""
+        if (note := self._note) is not None:
+            note.write()
+        is_closed = record is not None and record.stage is Stage.CLOSED
+        if file_stamp(self._folder / JOINED) != self._joined or (is_closed and self._is_waiting):
+            self.stop()
+        seen = record, self._shared.members(), file_stamp(self._folder / ballot_box.OWN)
+        if is_closed or seen != self._seen:
+            self._seen = seen
+            self._wake()
+
+    def _run(self) -> None:
+        try:
+            self._try_until_over()
+        except Exception as error:  # noqa: BLE001 - not even a failure can be told, as when output is closed
+            self._shared.end(error)
+
+    def _try_until_over(self) -> None:
+        shared, control = self._shared, self._control
+        with suppress(Stopped), pausing_by(control.pause), ExitStack() as stack:
+            self._waiver_seat = stack.enter_context(shared.waiving.seat())
+            if not self._holds_folder(stack):
+                return
+            note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
+            self._note = stack.enter_context(note)
+            failures = Failures(control.tell, note)
+            while not self._has_taken_part(note, failures):
+                self._is_waiting = True
+                control.pause(failures.pause())
+                self._is_waiting = False
+
+    def _holds_folder(self, stack: ExitStack) -> bool:
+        """Take the folder's lock; return whether the study was neither closed nor erased meanwhile."""
+        try:
+            stack.enter_context(study_held(self._folder))
+            return is_due(self._record(), self._me)
+        except (OSError, LedgerFedError) as error:
+            said = f"this study fails here, and is tried again: {error}"
+            self._control.tell.once("failed", said, reason=str(error))
+            self._control.pause(FIRST_RETRY)
+            return False
+
+    def _has_taken_part(self, note: StateReporter, failures: Failures) -> bool:
+        """Take part; return False after a failure."""
+        try:
+            if self._record().stage is Stage.STARTED:
+                self._take_part(note, failures)
+        except ChainAwayError:  # the consortium's node tells and notes that
+            self._control.pause(FIRST_RETRY)
+            return False
+        except NoMemberError:
+            if not note.is_out:
+                self._control.tell("study left", "this member is out of the study; its results stay")
+            self.is_out = note.is_out = True
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - a study must not end the others
+            failures.add(error)
+            return False
+        finally:
+            self.counts_blocks = False
+        return True
+
+    def _take_part(self, note: StateReporter, failures: Failures) -> None:
+        def on_failure(error: LedgerFedError) -> None:
+            is_the_chains = isinstance(error, ChainUnreachableError | NotFoundError)
+            if not is_the_chains:
+                note.failure = str(error)
+            if self._record().stage is Stage.CLOSED:
+                raise Stopped
+
+        with ExitStack() as stack:
+            connected = self._connect(stack)
+            note.is_out = False
+            own = OwnTask(
+                partial(self._with_site, connected.setup),
+                failures,
+                may_fail=lambda: True,
+                excuse=lambda: _HAS_LEFT if self._me in self._record().leavers else "",
+            )
+            Rounds(
+                connected=connected,
+                task=stack.enter_context(own),
+                chain_duty=self._chain_duty,
+                duties=(self._members_duty, note.duty, self._shared.turns.duty),
+                on_failure=on_failure,
+                is_study=True,
+                waiver_seat=self._waiver_seat,
+            ).play()
+
+    def _connect(self, stack: ExitStack) -> Connected:
+        """Open the study's store, contract and lane; all end with the `stack`."""
+        consortium, folder, record = self._shared.consortium, self._folder, self._record()
+        file = read_federation_file(folder / FOUNDED)
+        if file.federation != record.federation:
+            raise ConfigurationError(
+                f"{folder / FOUNDED} is of another contract than the study's; delete it, and the node "
+                "writes it again"
+            )
+        setup = replace(consortium.setup, path=folder / FOUNDED, file=file, site=None, task=None)
+        run = Run(rounds=None, poll=consortium.run.poll)
+        ledger = ledger_of(setup, run, self._control, consortium.store.outbox, self._shared.rpc)
+        if self._me not in ledger.members():
+            raise NoMemberError(f"this member is out of {record.name!r}")
+        store = stack.enter_context(open_store(folder))
+        require_same_federation(folder, store, file)
+        index, peers = Roster(folder, setup, run).seat(ledger, store)
+        transport = StudyTransport(
+            self._shared.keys,
+            federation=file.federation,
+            index=index,
+            peers=peers,
+            entitled={*record.founders} & {*file.addresses},
+        )
+        self._wake = partial(transport.wake, index)
+        return Connected(
+            home=folder,
+            setup=setup,
+            run=run,
+            control=self._control,
+            store=store,
+            ledger=ledger,
+            transport=stack.enter_context(transport),
+            index=index,
+        )
+
+    def _with_site(self, setup: NodeSetup) -> NodeSetup:
+        startup = remembered(self._folder)
+        if startup is None:
+            raise ConfigurationError(
+                f"{self._folder / JOINED}, which names your files, is lost; name them again with "
+                f"`ledgerfed study approve {self._folder.name} TABLE`"
+            )
+        return replace(setup, site=startup.site(self._folder, self._control.tell))
+
+    def _record(self) -> StudyRecord:
+        return self._book.record_in(self._folder)
+
+    def _gone(self) -> Departures:
+        """Return what follows from the members that have left, as things are now; for any thread."""
+        record, members, path = self._record(), self._shared.members(), self._folder / FOUNDED
+        seen, found = self._departures
+        if (now := (record, members, file_stamp(path))) != seen:
+            found = departures(record, read_federation_file(path), members, self._me)
+            self._departures = now, found
+        return found
+
+    def _is_withheld(self) -> bool:
+        try:
+            return not self._record().runs_at(self._me) or bool(self._gone().paused)
+        except (StoreError, ConfigurationError):  # the next step of `_members_duty` reports it
+            return True
+
+    @contextmanager
+    def _members_duty(self, running: Running) -> Iterator[DutyStep]:
+        """Vote on those who have gone, send nothing while that is not allowed, and end a closed study."""
+        node, box = running.agent.node, BallotBox(self._folder)
+        is_stand_in = node.consenting.is_withheld
+        node.consenting.is_withheld = lambda: is_stand_in() or self._is_withheld()
+        seen, closed_at = Departures(), None
+
+        def look() -> None:
+            nonlocal seen, closed_at
+            if self._record().stage is Stage.CLOSED:
+                closed_at = closed_at or time.monotonic()
+                lacks = missing_rounds(running.agent)
+                if time.monotonic() - closed_at >= (LONGEST_CLOSING if lacks else CLOSING_SECONDS):
+                    raise Stopped
+                return
+            gone = self._gone()
+            if gone.removals != seen.removals:
+                box.change(lambda motions: (*motions, *gone.removals))
+            if gone.paused:
+                node.reporter.hindered(NO_UPDATE, f"the study is paused: {gone.paused}")
+                running.control.tell.once("paused", f"the study is paused: {gone.paused}", reason=gone.paused)
+            seen = gone
+
+        yield look
+
+    @contextmanager
+    def _chain_duty(self, running: Running) -> Iterator[DutyStep]:
+        """Say whether the study counts blocks, and have them copied before a round is called certified."""
+        counting = BlockCounting()
+
+        def look() -> None:
+            self.counts_blocks = counting.goes_on(running.agent)
+            self._shared.keep_blocks(running.agent.view.block)
+
+        yield look
+
+
+def is_due(record: StudyRecord, member: bytes) -> bool:
+    """Return whether a study needs a thread in this member's node."""
+    is_member = record.stage is Stage.STARTED and member in record.founders
+    return is_member and not record.is_erased and (record.folder / FOUNDED).exists()

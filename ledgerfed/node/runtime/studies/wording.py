@@ -1,0 +1,49 @@
+"""A study's settings in words, and what differs from those of its predecessor."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import MISSING, asdict, fields
+from pathlib import Path
+
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.secure_settings import mode_of
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_words import in_words
+from ledgerfed.membership.studies.genesis import settings_of
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.task import task_named
+
+
+def settings_in_words(settings: Settings) -> dict[str, str]:
+    """Return finished settings by subject; that loads their task."""
+    privacy = {} if settings.privacy is None else asdict(settings.privacy)
+    own = task_named(settings.task_name()).settings_in_words(settings)
+    first = {"task": settings.task_name(), "privacy": mode_of(settings.privacy)}
+    usual = {one.name: one.default for one in fields(Settings) if one.default not in (MISSING, None)}
+    unusual = {key: getattr(settings, key) for key in usual if getattr(settings, key) != usual[key]}
+    return first | in_words(privacy) | own | in_words(unusual) | first
+
+
+def proposed_in_words(record: StudyRecord, *, loads: bool) -> dict[str, str]:
+    """Return a proposal's settings by subject; as they are written, unless it `loads` their task."""
+    try:
+        if loads:
+            return settings_in_words(settings_of(record.proposal))
+        document = json.loads(record.proposal.settings)
+    except (LedgerFedError, ValueError, RecursionError) as error:
+        return {"unreadable": str(error)}
+    return in_words(document if isinstance(document, dict) else {"settings": document})
+
+
+def root_settings(home: Path) -> Settings:
+    """Return the settings in force of the root study; NotFoundError: this site has not kept them."""
+    file, note = require_founded(home), read_door_note(home)
+    if note is None:
+        raise NotFoundError(
+            f"{home} has not kept the settings of {file.config.name!r}; run its node once while the "
+            "founder's runs"
+        )
+    return note.decisions.in_force(file.config, len(file.places))

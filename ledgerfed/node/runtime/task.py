@@ -1,0 +1,237 @@
+"""What a task gives a member's node: settings, files, training and results.
+
+Rules:
+- a package registers a subclass of `Task` under the entry point group `ledgerfed.tasks`;
+- a task chooses a scheme in its configuration, and cannot add one: an audit runs no task's code;
+- a task never sees a share of a secure sum. It gives bounded vectors, and the node hides them;
+- no module of `runtime`, `node`, `membership` or `simulation` asks which task is running.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings_words import in_words
+from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
+from ledgerfed.protocol.privacy import SECURE_SUM
+
+if TYPE_CHECKING:
+    from ledgerfed.audit.results.value import Results
+    from ledgerfed.membership.founder_file import Founder
+    from ledgerfed.membership.settings import Settings
+    from ledgerfed.node.rounds.agent import NodeAgent
+    from ledgerfed.node.rounds.context import NodeContext
+    from ledgerfed.node.rounds.reporting import Progress
+    from ledgerfed.node.rounds.task import Summands, TaskMaker
+    from ledgerfed.node.runtime.progress import Reporter
+    from ledgerfed.node.runtime.proposal import Proposal, Request
+    from ledgerfed.node.runtime.site import Site
+    from ledgerfed.protocol.configuration import FederationConfig
+    from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.protocol.totals import Stake
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Seat:
+    """A running node's place in its federation.
+
+    `index` is its member's in the registry, `names` returns all members' by index, and `on_progress` takes
+    what the member is told of a round.
+    """
+
+    index: int
+    names: Callable[[], dict[int, str]]
+    on_progress: Callable[[Progress], None]
+
+
+class Recorder(Protocol):
+    """Keeps the results of rounds in a node's directory, and says how each round went."""
+
+    def after_round(self, manifest: Manifest, /) -> None:
+        """Take a certified round, whose documents are here."""
+
+    def look(self, agent: NodeAgent, /) -> None:
+        """Do what is due between rounds."""
+
+
+class Task(TaskSettings):
+    """A task from `init` to its results. What a member can mend raises a LedgerFedError with the remedy."""
+
+    SETTING_GROUPS: ClassVar[tuple[type, ...]] = ()
+    """Dataclasses besides `settings` whose fields declare settings; a `Request` has them in its `options`."""
+    INIT_OPTIONS: ClassVar[tuple[str, ...]] = ()
+    """The settings of ledgerfed's own tasks that this one takes too; "plan" is a network's, as one value."""
+
+    TRAINS_EVERY_ROUND: ClassVar[bool] = False
+    """Whether rounds follow each other without new data, so that `status` counts on members who train."""
+    GATHERS_BATCHES: ClassVar[bool] = False
+    """Whether members may take long to gather a further secure sum's batch, and `status` counts on them."""
+
+    def usual_privacy(self, *, hidden: bool) -> str:
+        has_secure_sums = type(self).summands is not Task.summands
+        return SECURE_SUM if hidden and has_secure_sums else self.USUAL_PRIVACY
+
+    @abstractmethod
+    def propose(self, request: Request) -> Proposal:
+        """Return the settings that the founder's files suggest, for `init` to write."""
+
+    def succeed(self, request: Request, earlier: Any) -> Proposal:
+        """Return the settings of a study's successor: the `earlier` ones, with what the request changes.
+
+        `earlier` has the successor's name, members and privacy already.
+        """
+        from ledgerfed.node.runtime.proposal import Proposal
+
+        refuse_options(request.options, earlier.task_name())
+        return Proposal(request.founder(earlier))
+
+    def settings_in_words(self, settings: Any) -> dict[str, str]:
+        """Return the task's own settings by subject, for a member that reads or compares proposals."""
+        return in_words(settings.own_document())
+
+    def from_proposers_data(self, settings: Any) -> str:
+        """Return what finished settings show of the data of the member that has made them."""
+        del settings
+        return "whatever the task has taken from your files"
+
+    def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
+        """Return the founder's settings with all that its configuration needs, at each start of its node."""
+        del home, tell
+        return founder
+
+    def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
+        """Return the settings that `found` would give now, and a remark for `config show`; keep nothing."""
+        del home, tell
+        return founder.decisions, ""
+
+    def check(self, site: Site, settings: Any) -> None:
+        """Hold a newcomer's files and options against the founder's settings, before it asks to join."""
+        refuse_options(site.options, settings.task_name())
+
+    def stake(self, site: Site, settings: Any) -> Stake | None:
+        """Return what a founding member states of itself under the scheme `sum` or `vector`; else None."""
+        del site, settings
+        return None
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        """Return what the task reads at a site, what it computes and how often, for `study show`."""
+        return DataUse(
+            reads=(Read(f"whatever the plug-in {config.task_name!r} reads; it does not say what"),)
+        )
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        """Return who stands behind a member's data, so that its studies can be compared.
+
+        For one table with a row for each patient, return `table_patients(site.source)`.
+        """
+        del site
+        return Patients(known_by=KnownBy.NOTHING, how=f"the task {config.task_name!r} does not list them")
+
+    def approve(self, site: Site, config: FederationConfig) -> None:
+        """Keep what must stay as the member approves it; called before each approval until the start."""
+
+    def has_fixed_rows(self, site: Site) -> bool:
+        """Return whether later changes of the member's files no longer reach the task."""
+        del site
+        return False
+
+    def check_again(self, site: Site, config: FederationConfig) -> None:
+        """Hold the modalities and options that a partner names for a later start against its federation."""
+        refuse_options(site.options, config.task_name)
+
+    def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient | None:
+        """Return the `client` that a partner's directory remembers after these changes, once they work."""
+        del config
+        return site.client.changed(changes)
+
+    def learner(self, site: Site, config: FederationConfig) -> AbstractContextManager[TaskMaker]:
+        """Return what makes the member's open updates and scores; it stays open while the node runs."""
+        del site
+        raise ConfigurationError(f"the task {config.task_name!r} has no open updates; use secure aggregation")
+
+    def summands(self, site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
+        """Return what makes the member's part in each secure sum."""
+        del site
+        raise ConfigurationError(f"the task {config.task_name!r} has no secure aggregation; use open updates")
+
+    @abstractmethod
+    def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
+        """Return what keeps the member's results from round to round."""
+
+    def files(self, home: Path) -> Iterable[Path]:
+        """Return the task's own files and folders in a node's directory; they need not exist yet.
+
+        A backup has them, and no command overwrites them.
+        """
+        del home
+        return ()
+
+    def inputs(self) -> Iterable[Path]:
+        """Return the files that the task reads besides those in the settings; no command overwrites them."""
+        return ()
+
+    def kept_blobs(self, home: Path) -> Iterable[bytes]:
+        """Return the hashes of the stored documents that a backup has; a node fetches the others again."""
+        del home
+        return ()
+
+    def describe_files(self, names: Sequence[str]) -> Iterable[str]:
+        """Return in words what the task's files are among those of a backup, such as "the tables"."""
+        del names
+        return ()
+
+    def require_movable(self, config: FederationConfig) -> None:
+        """Raise ConfigurationError unless `ledgerfed upgrade` can move the federation to a new contract."""
+        raise ConfigurationError(
+            f"{config.name!r} runs the task {config.task_name!r}, which cannot move; it goes on running on "
+            "its contract"
+        )
+
+    def set_aside(self, home: Path, label: str) -> None:
+        """Rename the results that are stored by round: on a new contract, rounds count from 1 again."""
+
+    def kept_manifests(self, home: Path) -> Sequence[Manifest]:
+        """Return the manifests of the certified rounds that a node has kept, oldest first."""
+        del home
+        return ()
+
+    def local_results(self, home: Path, certified: Results) -> Results:
+        """Return the `certified` results with what only the member knows; no audit or report has that."""
+        del home
+        return certified
+
+    def open(self, home: Path) -> object:
+        """Return what `ledgerfed.open` gives the member."""
+        raise NotFoundError(f"the task of {home}'s federation has no results to open")
+
+
+def refuse_options(options: Iterable[str], task: str) -> None:
+    """Raise ConfigurationError if there is any option, since a task has no use for these."""
+    for name in options:
+        raise ConfigurationError(f"the task {task!r} has no use for --{name.replace('_', '-')}; leave it out")
+
+
+def task_named(name: object) -> Task:
+    """Return the task of that name; raises what `membership.task.load_task` raises."""
+    return _whole(load_task(name))
+
+
+def task_for(config: FederationConfig) -> Task:
+    """Return the task that a federation runs; raises what `membership.task.task_of_federation` raises."""
+    return _whole(task_of_federation(config))
+
+
+def _whole(task: TaskSettings) -> Task:
+    if not isinstance(task, Task):
+        raise ConfigurationError(f"{type(task).__name__} is no subclass of ledgerfed.tasks.interface.Task")
+    return task

@@ -1,0 +1,140 @@
+"""An honest member tries its update at the gates before it commits, and sits out rather than be refused.
+
+Rules:
+- the gates are those of `consensus.gates`, with the federation's configuration, base model and history;
+- a member foresees V4, V5, and V6 as far as it concerns the base model and earlier rounds. Copies within the
+  round, V7 and V8 depend on updates and scores that nobody has shown yet;
+- a member that sits out is absent, which adds no bad evidence to its reputation. It still scores and signs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Final, TypeVar
+
+from ledgerfed.consensus.gates import COPY_OF, pass_gates
+from ledgerfed.consensus.round_input import Candidate, RoundInput
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.training.task import RoundStart
+from ledgerfed.protocol.commitment import Commitment, make_leaf
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.reputation import NEWCOMER
+from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.signature import SIGNATURE_BYTES
+from ledgerfed.protocol.vector import ReadShard, VectorUpdate, no_shards
+
+NOWHERE: Final = Federation(1, b"\x01" * 20)
+"""The federation of evidence that is never sent."""
+_CHECK_TABLE: Final = "check the table for wrong values, gaps and changes of unit, or give more rows"
+_SAME_FILES: Final = "use the founder's federation file and the same version of ledgerfed"
+_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
+    Reason.UNDECODABLE: ("it is larger than the federation allows", "ask the owner for a larger limit"),
+    Reason.WRONG_SCHEMA: ("it has other columns than the federation's", _SAME_FILES),
+    Reason.WRONG_BASE: ("it was trained from an outdated model", "check the links to the other members"),
+    Reason.TOO_FEW_SAMPLES: ("too few rows stand behind it", "give more rows"),
+    Reason.TOO_FEW_EVENTS: ("too few events or non-events stand behind it", "give more outcomes"),
+    Reason.INCONSISTENT_NOISE: ("its residuals do not match its noise variance", _CHECK_TABLE),
+    Reason.INCONSISTENT_INFORMATION: ("its sums are unlike those of regular rows", _CHECK_TABLE),
+    Reason.OUT_OF_RANGE: ("its coefficients are out of range", _CHECK_TABLE),
+    Reason.UNSTABLE: (
+        "its autoregression is explosive",
+        "check the newest rows for wrong values; a series that keeps growing needs more rows",
+    ),
+    Reason.BASE_COPY: ("it does not differ from the global model", "wait for new rows"),
+    Reason.COPY: (
+        "it shows the same data as an earlier update of another member",
+        "give only rows that no other member trains on",
+    ),
+}
+"""What each gate has found, and the remedy. `Reason.words` describe an attacker; these are for the owner."""
+_VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
+    Reason.UNDECODABLE: ("its shards cannot be read", _SAME_FILES),
+    Reason.WRONG_SCHEMA: ("it has other tensors than the federation's", _SAME_FILES),
+    Reason.WRONG_BASE: (
+        "it was trained from an outdated model",
+        "train for fewer steps a round, or propose a larger stale_rounds",
+    ),
+    Reason.TOO_FEW_SAMPLES: ("it claims no examples", "let fit return the number of its examples"),
+    Reason.OUT_OF_RANGE: ("its values are out of range", "lower the learning rate, and scale the inputs"),
+    Reason.BASE_COPY: (
+        "it does not differ from the global model",
+        "let fit train and return the new parameters, or raise the learning rate",
+    ),
+    Reason.COPY: (
+        "it is the same difference as an earlier update",
+        "let fit start from the parameters that it is given",
+    ),
+}
+_Made = TypeVar("_Made", bound=Update | VectorUpdate)
+_UNEXAMINED: Final = frozenset(
+    {Reason.ABSENT, Reason.QUARANTINED, Reason.FAULT, Reason.EQUIVOCATION, Reason.WITHHELD}
+)
+
+
+def unless_refused(start: RoundStart, update: _Made, shard: ReadShard = no_shards) -> _Made:
+    """Return the update; InvalidValueError: a gate would refuse it, with the reason and a remedy."""
+    made = make_leaf(NOWHERE, start.round, start.index, update, keccak(b"self-check"))
+    given = RoundInput(
+        _without_draws(start.config),
+        start.base,
+        (NEWCOMER,) * (max(start.index, start.config.committee[-1]) + 1),
+        unsigned_evidence(start.round, [made]),
+        {made.opening.update_hash: made.payload},
+        start.history,
+        shard=shard,
+    )
+    if why := foreseen_refusals(given).get(start.index):
+        raise InvalidValueError(why)
+    return update
+
+
+def foreseen_refusals(given: RoundInput) -> dict[int, str]:
+    """Return reason and remedy by index for the opened updates whose authors can foresee a refusal."""
+    opened = frozenset(opening.index for opening in given.evidence.openings)
+    found = {}
+    for candidate in pass_gates(given, opened):
+        if (reason := _foreseen(candidate)) is not None:
+            figures = _figures(given.config, candidate)
+            said = in_words(reason, figures, of_network=given.config.training is not None)
+            found[candidate.index] = f"the others would reject the update {said}"
+    return found
+
+
+def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> str:
+    """Return the gate, what it has found and the remedy, to follow "would reject the update"."""
+    advice = _VECTOR_ADVICE if of_network else _ADVICE
+    finding, remedy = advice.get(reason, ("its values fail that gate", _CHECK_TABLE))
+    return f"at gate {reason.value}: {finding}{figures}; {remedy}"
+
+
+def unsigned_evidence(round_number: int, made: Sequence[Commitment]) -> RoundEvidence:
+    """Return the evidence of a round without a chain, in which these updates are opened and not scored."""
+    leaves = tuple(SignedLeaf(c.opening.index, c.leaf, 0, bytes(SIGNATURE_BYTES)) for c in made)
+    seed = keccak(b"dry run" + word(round_number))
+    return RoundEvidence(NOWHERE, round_number, seed, leaves, (), tuple(c.opening for c in made), (), ())
+
+
+def _without_draws(config: FederationConfig) -> FederationConfig:
+    """Return the configuration under which every update is examined: a late one may go into any round."""
+    if config.training is None or config.training.fraction == ONE:
+        return config
+    return replace(config, training=replace(config.training, fraction=ONE))
+
+
+def _foreseen(candidate: Candidate) -> Reason | None:
+    is_copy_in_round = candidate.reason is Reason.COPY and COPY_OF not in dict(candidate.measures)
+    return None if is_copy_in_round or candidate.reason in _UNEXAMINED else candidate.reason
+
+
+def _figures(config: FederationConfig, candidate: Candidate) -> str:
+    """Return the figures of a refusal that an owner can act on, in parentheses; "" if there are none."""
+    measures = dict(candidate.measures)
+    if candidate.reason is Reason.TOO_FEW_SAMPLES:
+        return f" ({measures['samples']} of the {config.min_samples} needed)"
+    return f" (node {measures[COPY_OF]})" if COPY_OF in measures else ""

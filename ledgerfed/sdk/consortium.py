@@ -1,0 +1,225 @@
+"""A site's consortium and its studies in Python: what `ledgerfed study` does. `ledgerfed` exports them.
+
+Nothing here prints or asks, and none of it needs a running node; the node tells the others when it runs.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, Unpack
+
+from ledgerfed.errors import ConflictError, NotFoundError, WaitTimeoutError
+from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
+from ledgerfed.node.runtime.results import open_member
+from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE, require_founded
+from ledgerfed.node.runtime.studies.answering import (
+    answer_study,
+    approve_study,
+    hurry_study,
+    require_approvable,
+)
+from ledgerfed.node.runtime.studies.choosing import named_directory
+from ledgerfed.node.runtime.studies.condition import StudyState
+from ledgerfed.node.runtime.studies.overview import (
+    Part,
+    StudySummary,
+    node_runs,
+    study_overview,
+    summary_named,
+)
+from ledgerfed.protocol.charter import Stance
+from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
+from ledgerfed.sdk.signature import with_keywords
+from ledgerfed.sdk.studies import Draft, contribution_of, draft, propose
+from ledgerfed.sdk.study_view import StudyView, study_view
+from ledgerfed.sdk.values import file_errors
+from ledgerfed.store.study_folders import consortium_home
+
+if TYPE_CHECKING:
+    from ledgerfed.node.runtime.studies.closing import Closing
+    from ledgerfed.tasks.site_withdrawal import SiteWithdrawal
+
+LOOK_SECONDS: Final = 0.5
+OnEvent = Callable[[NodeEvent], None]
+
+
+class UnknownStudyError(NotFoundError, KeyError):
+    """`Consortium.studies` has no such name."""
+
+    __str__ = NotFoundError.__str__
+
+
+class ConsortiumStudy:
+    """One study at this site. Any other attribute, such as `results` or `predict`, is that of `open()`."""
+
+    def __init__(self, directory: Path, name: str, tell: Reporter) -> None:
+        self._directory, self.name, self._tell = directory, name, tell
+
+    def __repr__(self) -> str:
+        study = self.status
+        return f"<ConsortiumStudy {self.name!r}: {study.state}; {study.detail!r}>"
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        return getattr(self.open(), name)
+
+    @property
+    def status(self) -> StudySummary:
+        """How the study stands now: its row of `ledgerfed study list --json`."""
+        return summary_named(self._directory, self.name)
+
+    def open(self) -> Any:
+        """Return what `ledgerfed.open` gives for the study's task; NotFoundError: it has not run here."""
+        return open_member(named_directory(self._directory, self.name))
+
+    @with_keywords
+    def show(self, data: Place = "", **given: Unpack[ApproveKeywords]) -> StudyView:
+        """Return the settings and what would leave this site; with `data`, where its patients already are."""
+        with file_errors():
+            brought = contribution_of(self._directory, self.name, data, given) if data else None
+            return study_view(self._directory, self.name, self._tell, brought=brought, task=given["task"])
+
+    @with_keywords
+    def approve(self, data: Place = "", **given: Unpack[ApproveKeywords]) -> StudySummary:
+        """Take part with these files, as in `join`. Again, also after the start, it corrects where they are.
+
+        Raises:
+            ConflictError: the study takes no approval, or the site's policy is against it.
+            LedgerFedError: the files do not fit; nothing is signed.
+        """
+        with file_errors():
+            require_approvable(self._directory, self.name)
+            brought = contribution_of(self._directory, self.name, data, given)
+            approve_study(self._directory, self.name, brought, self._tell)
+        return self.status
+
+    def decline(self, reason: str = "", *, expose: str | None = None) -> StudySummary:
+        """Take no part; all members can read the `reason`. A member of a study that has started leaves it.
+
+        With its own name as `expose`, the site allows that the difference from an earlier study shows its
+        figures.
+        """
+        with file_errors():
+            answer_study(self._directory, self.name, Stance.DECLINE, reason, [*filter(None, [expose])])
+        return self.status
+
+    def leave(self, reason: str = "") -> StudySummary:
+        """Leave the study for good; what this site has sent stays in its results."""
+        return self.decline(reason)
+
+    def start(self) -> StudySummary:
+        """Let this site's proposal start with those who have approved it; ConflictError: they are too few."""
+        with file_errors():
+            hurry_study(self._directory, self.name)
+        return self.status
+
+    def close(
+        self, reason: str = "", *, erase: bool = False, output: Place | None = None, rpc: str | None = None
+    ) -> Closing:
+        """Vote to close the study. Once it is closed here, write its final bundle, and copy it to `output`.
+
+        With `erase`, the site then keeps only the signed documents. ConflictError: the study still runs.
+        """
+        from ledgerfed.node.runtime.studies.closing import close_study
+
+        copy = None if output is None else Path(output)
+        with file_errors():
+            return close_study(self._directory, self.name, reason=reason, erase=erase, output=copy, rpc=rpc)
+
+    def wait(self, rounds: int | None = None, *, timeout: float | None = None) -> StudySummary:
+        """Wait until the study is finished at this site, or so many `rounds` are certified.
+
+        Raises:
+            ConflictError: the study has ended before that, or goes on without this site.
+            WaitTimeoutError: `timeout` seconds have passed.
+        """
+        began = time.monotonic()
+        while True:
+            study = self.status
+            if study.state == StudyState.FINISHED or (
+                rounds is not None and (study.last_round or 0) >= rounds
+            ):
+                return study
+            said = f"{self.name!r} is {study.state}: {study.detail}"
+            if study.has_ended or study.part not in (Part.ASKED, Part.APPROVED, Part.MEMBER):
+                raise ConflictError(said)
+            if timeout is not None and time.monotonic() - began >= timeout:
+                raise WaitTimeoutError(f"after {timeout:g} s, {said}")
+            time.sleep(LOOK_SECONDS)
+
+
+class Consortium:
+    """The consortium of a node's `directory`. `on_event` gets the notes that the commands would print."""
+
+    def __init__(self, directory: Place = DEFAULT_NODE, *, on_event: OnEvent | None = None) -> None:
+        self.directory = consortium_home(Path(directory))
+        self.name = require_founded(self.directory).config.name
+        self._tell = CallbackReporter(on_event or (lambda _: None))
+
+    def __repr__(self) -> str:
+        return f"<Consortium {self.name!r} in {self.directory}: studies {[*self.studies]}>"
+
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The names of the present members."""
+        return tuple(require_founded(self.directory).places)
+
+    @property
+    def node_runs(self) -> bool:
+        """Whether this site's node runs, and so tells the others what the site signs."""
+        return node_runs(self.directory)
+
+    @property
+    def studies(self) -> dict[str, ConsortiumStudy]:
+        """The studies that this site knows now, by name and oldest first, the root study included."""
+        return _Studies({one.name: self._study(one.name) for one in study_overview(self.directory)})
+
+    @with_keywords
+    def draft(self, name: str, table: Place = "", *, write: Place | None = None, **given: OfPropose) -> Draft:
+        """Return what `propose` would sign, and sign nothing; `write` names a new file for the settings."""
+        with file_errors():
+            return draft(
+                self.directory, name, table, given, None if write is None else Path(write), self._tell
+            )
+
+    @with_keywords
+    def propose(self, name: str, table: Place = "", *, purpose: str, **given: OfPropose) -> ConsortiumStudy:
+        """Propose a study, and approve it with this site's files; the task's keywords are those of `init`.
+
+        Updates are hidden where the task can, unless `privacy` is "open". All members see the settings. They
+        may start from those of a `predecessor`, or stand in a `file`. The study starts with at `least` so
+        many of those whom you `invite`, once all have answered or after so many `days`.
+        Raises:
+            ConflictError: the name is taken, or the site's policy is against it.
+            LedgerFedError: a keyword, the settings or the files are wrong; nothing is signed.
+        """
+        with file_errors():
+            made = propose(self.directory, name, table, purpose, given, self._tell)
+        for note in made.notes:
+            self._tell("note", note)
+        return self._study(made.name)
+
+    def withdraw(self, *ids: str | int, wait: float | None = None) -> SiteWithdrawal:
+        """Withdraw patients from all of this site's studies for good, as `ledgerfed withdraw` does.
+
+        It waits so many seconds at most for the first models without them. NotFoundError: no study has an id.
+        """
+        from ledgerfed.tasks.site_withdrawal import withdraw_everywhere
+        from ledgerfed.tasks.withdrawal import WAIT_SECONDS
+
+        seconds = WAIT_SECONDS if wait is None else wait
+        with file_errors():
+            return withdraw_everywhere(self.directory, ids, wait=seconds, tell=self._tell)
+
+    def _study(self, name: str) -> ConsortiumStudy:
+        return ConsortiumStudy(self.directory, name, self._tell)
+
+
+class _Studies(dict[str, ConsortiumStudy]):
+    def __missing__(self, name: str) -> ConsortiumStudy:
+        raise UnknownStudyError(
+            f"there is no study {name!r:.80}; this site knows {', '.join(self) or 'none yet'}"
+        )

@@ -1,0 +1,38 @@
+"""The command `audit move` as a function; `ledgerfed` exports it."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE
+from ledgerfed.node.runtime.storage.moving_rounds import Move, move_old_rounds
+from ledgerfed.node.runtime.studies.choosing import named_directory, usual_directory
+from ledgerfed.sdk.keywords import Place
+from ledgerfed.sdk.values import file_errors
+
+
+def move_rounds(
+    output: Place | None = None,
+    *,
+    directory: Place = DEFAULT_NODE,
+    study: str | None = None,
+    keep: int | None = None,
+    earlier: Place | Sequence[Place] = (),
+    rpc: str | None = None,
+) -> Move:
+    """Move a network's old rounds into the new bundle `output`: write it, verify it, and delete their shards.
+
+    The node may run meanwhile. The newest `keep` certified rounds stay, at least `stale_rounds` + 2.
+    `earlier` says where earlier bundles are now; without an `output`, the node only records that.
+    Raises:
+        ConfigurationError: `output` exists, or lies in the node's directory.
+        NotFoundError: an earlier bundle is needed, and the message names it.
+        VerificationError: the bundle does not verify; nothing is deleted.
+    """
+    places = [earlier] if isinstance(earlier, str | os.PathLike) else earlier
+    with file_errors():
+        home = usual_directory(Path(directory)) if study is None else named_directory(Path(directory), study)
+        bundle = None if output is None else Path(output)
+        return move_old_rounds(home, bundle, keep=keep, earlier=[*map(Path, places)], rpc=rpc)

@@ -1,0 +1,48 @@
+"""The files that a site has brought to a study, and the same with corrections."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+
+from ledgerfed.data.tables.source import Source
+from ledgerfed.membership.founder_file import NO_TABLE
+from ledgerfed.membership.modality_tables import Places
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.node.runtime.storage import member_record
+from ledgerfed.node.runtime.storage.directory import remembered
+
+
+@dataclass(frozen=True, slots=True)
+class OwnFiles:
+    """A site's table, modalities and client, and the model `family` that it has named."""
+
+    source: Source = NO_TABLE
+    modalities: Places = field(default_factory=dict)
+    client: OwnClient = field(default_factory=OwnClient)
+    family: str | None = None
+
+    def changed(self, source: Source, modalities: Places, client: OwnClient) -> OwnFiles:
+        """Return the files with what is named anew. A query or a sheet stays only with its kind of table."""
+        before = self.source
+        if source.place and "://" not in source.place:
+            is_alike = Path(source.place).suffix == Path(before.place).suffix
+            before = replace(before, query=None, sheet=before.sheet if is_alike else None)
+        named = {key: value for key, value in asdict(source).items() if value}
+        return replace(
+            self,
+            source=replace(before, **named),
+            modalities={**self.modalities, **modalities},
+            client=self.client.changed(client),
+        )
+
+
+def own_files(folder: Path) -> OwnFiles:
+    """Return what a study's directory names; nothing if the site has brought no files to it."""
+    if (startup := remembered(folder)) is not None:
+        family = None if startup.family == "auto" else startup.family
+        return OwnFiles(startup.source, startup.modalities, startup.client or OwnClient(), family)
+    if (folder / member_record.FILE).exists():  # a founder's
+        data = member_record.remembered(folder)
+        return OwnFiles(data.source, data.modalities)
+    return OwnFiles()

@@ -1,0 +1,285 @@
+"""Try a federation on a data frame: members have a series each, or several, and are all on this machine.
+
+    fed = simulate(df, h=7)
+    fed.forecast(level=[80, 95])  # for each member the next seven rows
+    fed.compare()                 # the gain from joining
+
+Members fit, commit, score and decide by the same functions and in the same integers as deployed nodes; only
+signatures, network and chain are left out. With a `workspace` these are real too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from concurrent.futures import Executor
+from dataclasses import replace
+from functools import partial
+from numbers import Integral
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.data.tables.dataframe import read_series
+from ledgerfed.data.tables.timing import Timing
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.limits import checked_horizon, some_of
+from ledgerfed.membership.secure_settings import require_mode
+from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.node.simulation.byzantine import checked_byzantine
+from ledgerfed.node.simulation.progress import progress_bar
+from ledgerfed.node.simulation.workspace import workspace_of
+from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.released import keep_released
+from ledgerfed.tasks.forecast.defaults import BATCHES
+from ledgerfed.tasks.forecast.model.network import TRANSFORMER
+from ledgerfed.tasks.forecast.model.parallel import require_executor
+from ledgerfed.tasks.forecast.model.selection import AUTO
+from ledgerfed.tasks.forecast.model.training.modalities import read_tables, settle_all, static_notes
+from ledgerfed.tasks.forecast.simulation.choices import ATTACKS as ATTACKS
+from ledgerfed.tasks.forecast.simulation.choices import attacks_of, families_of, require_families
+from ledgerfed.tasks.forecast.simulation.covariates import Modalities
+from ledgerfed.tasks.forecast.simulation.frames import Frames
+from ledgerfed.tasks.forecast.simulation.gains import ENOUGH_HORIZONS as ENOUGH_HORIZONS
+from ledgerfed.tasks.forecast.simulation.members import grouped
+from ledgerfed.tasks.forecast.simulation.played import PlayClient
+from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation as Simulation
+from ledgerfed.tasks.network.clients.schedule import Schedule
+from ledgerfed.tasks.network.simulation.round_options import RoundOptions
+from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS as TRANSFORMER_ROUNDS
+from ledgerfed.tasks.transformer.simulation.forecast import play_transformer
+from ledgerfed.transport.links import DEGREE, FULL
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+ROUNDS: Final = 2
+MOST_BATCHES: Final = 64
+
+
+def simulate(
+    df: Any,
+    h: int,
+    byzantine: Mapping[Any, str] | None = None,
+    *,
+    family: str | Mapping[Any, str] = AUTO,
+    X_df: Any = None,
+    modalities: Mapping[str, Any] | None = None,
+    encoders: Mapping[str, Mapping[str, Any]] | None = None,
+    cache: str | Path | None = None,
+    ignore: str | Iterable[str] = (),
+    rounds: int | None = None,
+    workspace: str | Path | None = None,
+    on_progress: Callable[[str], None] | None = None,
+    keep_unusual: bool = False,
+    id_col: str | Sequence[str] = "unique_id",
+    time_col: str = "ds",
+    target_col: str = "y",
+    freq: str | int | pd.DateOffset | None = None,
+    agg: str | None = None,
+    timezone: str | None = None,
+    country: str | Mapping[Any, str] | None = None,
+    member_col: str | None = None,
+    n_members: int | None = None,
+    executor: Executor | None = None,
+    privacy: str = OPEN,
+    client: str | None = None,
+    options: Mapping[str, Any] | None = None,
+    rule: str | None = None,
+    top_k: float | None = None,
+    bits: int | None = None,
+    gossip_steps: int | None = None,
+    patience: int | None = None,
+    fraction: float | None = None,
+    optimizer: str | None = None,
+    server_learning_rate: float | None = None,
+    server_momentum: float | None = None,
+    beta_1: float | None = None,
+    beta_2: float | None = None,
+    tau: float | None = None,
+    sizes: Mapping[Any, int] | str | None = None,
+    topology: str = FULL,
+    degree: int = DEGREE,
+) -> Simulation:
+    """Return a federation of the series of `df`, after it has trained.
+
+    With one member, which makes no federation, each series is forecast by a model of its own.
+    Args:
+        df: a pandas, polars or pyarrow frame with one row per series and time (`tables.dataframe` has the
+            rules).
+        h: how many rows ahead to forecast.
+        byzantine: members that attack, by name, and how: "sign flip" or "free rider".
+        family: the members' local model, which makes their updates and enters their forecasts: a name that
+            `ledgerfed models` lists, or a mapping from member to name. "auto" selects for each series by
+            rolling-origin validation, and is the family of members that the mapping lacks.
+        X_df: the rows to come, with the columns that are known ahead; they may also be in `df`.
+        modalities: further tables by name, as frames or paths, each with its own times: wide or long tables,
+            or lists of recordings or images. One without `id_col` applies to all series.
+        encoders: settings of a modality's encoder, such as {"weather": {"statistics": ["max"]}}.
+        cache: a folder that keeps the features of recordings and images.
+        ignore: columns to leave out. Other columns of numbers that are not known ahead are observed
+            covariates, and are used at the lags that improve the forecasts.
+        rounds: how many rounds the members train; by default 2. With secure aggregation, the most batches
+            that a member's history is cut into, each for one sum; by default 4.
+        workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
+        on_progress: is told each step, also of later forecasts; by default a terminal shows them.
+        keep_unusual: use values many times as large as usual; by default they are left out and reported.
+        id_col: the column that names the series, or several; a frame without it is one series.
+        freq: the frequency, as a pandas alias such as "MS" or "B"; by default the table's own.
+        agg: how several rows of one period become one, such as "sum".
+        timezone: the local clock, such as "Europe/Berlin"; by default that of the times.
+        country: whose public holidays are used, such as "DE" or "DE-BY"; or a country for each member.
+        member_col: the column that names each series' member; by default each series is a member.
+        n_members: instead of `member_col`, deal the series into so many members.
+        executor: fits and forecasts the series in parallel, with the same results. It must stay open while
+            the federation is used.
+        privacy: "secure-sum" hides the members' updates, and opens only their sums. A Byzantine member is
+            then limited, but not rejected.
+        client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
+            for 20 rounds. It needs the extra `torch`.
+        options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
+        rule, top_k, bits, gossip_steps, patience, fraction, sizes, topology, degree: how the Transformer's
+            rounds go, as for `simulate_network`.
+        optimizer, server_learning_rate, server_momentum, beta_1, beta_2, tau: its server optimiser, likewise.
+    Raises:
+        InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
+            there are too few members for an attack or a workspace.
+        NotFoundError: there is no such member, family, attack or column to ignore.
+        ConfigurationError: the workspace is not empty, or PyTorch is missing.
+    """
+    h = checked_horizon(h)
+    require_executor(executor)
+    require_families(family)
+    require_mode(privacy)
+    byzantine = checked_byzantine(byzantine, ATTACKS)
+    home = workspace_of(workspace)
+    ledger = home is not None
+    round_options = RoundOptions.chosen(
+        rule=rule,
+        top_k=top_k,
+        bits=bits,
+        gossip_steps=gossip_steps,
+        patience=patience,
+        fraction=fraction,
+        optimizer=optimizer,
+        server_learning_rate=server_learning_rate,
+        server_momentum=server_momentum,
+        beta_1=beta_1,
+        beta_2=beta_2,
+        tau=tau,
+        sizes=sizes,
+        topology=topology,
+        degree=degree,
+    )
+    play_client = _play_client(client, options, round_options)
+    if play_client is not None:
+        _require_simple_rounds(byzantine, privacy, ledger=ledger)
+        rounds = TRANSFORMER_ROUNDS if rounds is None else rounds
+    rounds = _rounds(rounds, privacy)
+    timing = Timing(freq, agg, timezone, country).checked()
+    grouping, keys = grouped(df, id_col, member_col, n_members)
+    grouping.require_few_enough(df, keys, h, ledger=ledger)
+    frames = Frames.of(df, keys, time_col, target_col, timing)
+    names = frames.names
+    rows = frames.long(df) if X_df is None else frames.joined(df, X_df)
+    series = frames.known
+    of_members = grouping.of_members(frames)
+    families = families_of(family, [*dict.fromkeys(grouping.owners(frames, series).values())], of_members)
+    ignored = _ignored(ignore, frames, df, X_df)
+    timing_of_each = grouping.by_series(timing, frames, series)
+    with progress_bar(None, on_progress) as tell:
+        tell(f"reading {len(series):,} series")
+        table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing_of_each)
+    members = [*dict.fromkeys(grouping.owners(frames, [panel.name for panel in table.panels]).values())]
+    if len(members) < FEWEST_MEMBERS:
+        few = (
+            f"a federation needs {FEWEST_MEMBERS} members, the table has {len(members)} ({some_of(members)})"
+        )
+        if byzantine or ledger:
+            raise InvalidValueError(f"{few}; {grouping.rule(frames)}")
+        local = f"each {'series ' * grouping.groups}has only its local forecast"
+        rounds = 0
+        table = replace(table, notes=(*table.notes, f"{few}: {local}"))
+    attacks = attacks_of(byzantine, members, of_members)
+    tables = read_tables({} if modalities is None else modalities, names)
+    encodings = settle_all(tables, encoders or {}, table.frequency)
+    others = Modalities(tables, encodings, frames.zone, None if cache is None else Path(cache))
+    table, said = others.added_to(table)
+    table = replace(table, notes=(*table.notes, *static_notes(tables, names.time), *said))
+    return Simulation(
+        rows,
+        frames,
+        table,
+        h=h,
+        attacks=attacks,
+        rounds=rounds,
+        workspace=home,
+        keep_unusual=keep_unusual,
+        modalities=others,
+        timing=timing,
+        grouping=grouping,
+        executor=executor,
+        families=families,
+        privacy=privacy,
+        play_client=play_client,
+        on_progress=on_progress,
+    )
+
+
+def _play_client(
+    client: str | None, options: Mapping[str, Any] | None, round_options: RoundOptions
+) -> PlayClient | None:
+    """Return what trains the Transformer; None if the members' model is linear."""
+    if client is None and not options:
+        _require_no_round_options(round_options)
+        return None
+    if client != TRANSFORMER:
+        raise InvalidValueError(
+            f'client and options are for client="{TRANSFORMER}", got {client!r:.60}; `simulate_network` '
+            "takes clients of your own"
+        )
+    return partial(play_transformer, schedule=Schedule().chosen(options or {}), round_options=round_options)
+
+
+def _require_no_round_options(round_options: RoundOptions) -> None:
+    given = round_options.plan.as_written()
+    if round_options.sizes is not None:
+        given["sizes"] = round_options.sizes
+    if round_options.links.topology != FULL:
+        given["topology"] = round_options.links.topology
+    if round_options.links.degree != DEGREE:
+        given["degree"] = round_options.links.degree
+    if given:
+        named = ", ".join(f"{name}={value!r}" for name, value in given.items())
+        raise InvalidValueError(f'the linear model takes no {named}; give client="{TRANSFORMER}", too')
+
+
+def _require_simple_rounds(byzantine: Mapping[Any, str], privacy: str, *, ledger: bool) -> None:
+    other_attacks = {*byzantine.values()} - {"sign flip"}
+    if ledger or privacy != OPEN or other_attacks:
+        raise InvalidValueError(
+            'the Transformer is simulated in memory, with open updates and the attack "sign flip"; leave out '
+            "workspace, privacy and other attacks"
+        )
+
+
+def _rounds(rounds: int | None, privacy: str) -> int:
+    if rounds is None:
+        return ROUNDS if privacy == OPEN else BATCHES
+    if privacy != OPEN and (not isinstance(rounds, Integral) or not 0 <= rounds <= MOST_BATCHES):
+        raise InvalidValueError(
+            f"with secure aggregation, rounds is from 0 to {MOST_BATCHES}, got {rounds!r}"
+        )
+    return rounds if privacy == OPEN else int(rounds)
+
+
+def _ignored(ignore: str | Iterable[str], frames: Frames, *given: Any) -> set[str]:
+    """Return the names of the columns to leave out; NotFoundError: one is no covariate of any frame."""
+    ignored = {ignore} if isinstance(ignore, str) else set(map(str, ignore))
+    others = sorted({name for frame in given if frame is not None for name in frames.others(frame)})
+    if unknown := sorted(ignored.difference(others)):
+        raise NotFoundError(
+            f"no column {unknown[0]!r} to ignore; the covariates are {', '.join(others) or 'none'}"
+        )
+    return ignored
+
+
+keep_released(__name__)

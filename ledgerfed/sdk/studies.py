@@ -1,0 +1,225 @@
+"""Drafts, proposes and approves studies by the keywords of their commands, in a terminal or in a program."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+from ledgerfed.display.text import visible
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import require_spared
+from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.modality_tables import as_places
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_file import read_study_settings
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import require_fit_for_study, settings_of
+from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
+from ledgerfed.node.runtime.storage.directory import JOINED
+from ledgerfed.node.runtime.storage.inputs import node_inputs
+from ledgerfed.node.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
+from ledgerfed.node.runtime.studies.overview import summary_named
+from ledgerfed.node.runtime.studies.site_view import site_view
+from ledgerfed.node.runtime.studies.wording import settings_in_words
+from ledgerfed.node.runtime.task import task_named
+from ledgerfed.protocol.charter import FEWEST_IN_STUDY
+from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
+from ledgerfed.protocol.small_federation import planned_caveats
+from ledgerfed.sdk.keywords import ApproveKeywords, Place
+from ledgerfed.sdk.own_files import own_files
+from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, require_only_file, write_study_settings
+from ledgerfed.sdk.study_view import differences_from, settings_lines
+from ledgerfed.sdk.values import client_of, source_of
+from ledgerfed.store.study_folders import consortium_home
+
+_SCRATCH: Final = "study.toml"
+_OF_A_PLAN: Final = ("analysis", "codebook", "disclosure")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Draft:
+    """What a proposal says, or would say: its `settings` by subject, and their `differences` from those of
+    the `predecessor`.
+
+    `notes` say what was chosen, and what becomes public. `file` has the settings if one was asked for; they
+    are empty while it is a template.
+    """
+
+    name: str
+    settings: Mapping[str, str]
+    notes: tuple[str, ...]
+    predecessor: str | None = None
+    differences: tuple[str, ...] = ()
+    file: Path | None = None
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return {
+            "name": self.name,
+            "settings": dict(self.settings),
+            "notes": [*self.notes],
+            "predecessor": self.predecessor,
+            "differences": [*self.differences],
+            "file": None if self.file is None else str(self.file),
+        }
+
+    def lines(self) -> Iterator[str]:
+        """Yield the same for people."""
+        yield from settings_lines(
+            self.settings, self.predecessor if self.settings else None, self.differences
+        )
+        yield from self.notes
+
+    def __str__(self) -> str:
+        return "\n".join(map(visible, self.lines()))
+
+
+def draft(
+    directory: Path, name: str, table: Place, given: Mapping[str, Any], write: Path | None, tell: Reporter
+) -> Draft:
+    """Return what `propose` would sign, and `write` its settings into a new file; raises as `propose`."""
+    if write is not None:
+        require_spared(node_inputs(directory), [write])
+    asked, least = _asked(directory, name, table, "a draft", given, tell)[:2]
+    if write is None:
+        founder, notes = _founder(asked)
+    elif given["file"] is not None:
+        raise ConfigurationError("--write makes the file that --file reads; give one of the two")
+    else:
+        notes = write_study_settings(asked, write, write)
+        try:
+            founder = read_study_settings(write, name, asked.members)
+        except ConfigurationError as error:  # a template is there to be filled in
+            return Draft(name=name, settings={}, notes=(*notes, str(error)), file=write)
+    require_fit_for_study(founder.decisions, name)
+    with TemporaryDirectory() as scratch:
+        settings, _ = task_named(founder.task_name).preview(Path(scratch), founder, _besides(notes, tell))
+    return replace(_described(asked, settings, least, notes), file=write)
+
+
+def propose(
+    directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
+) -> Draft:
+    """Sign the proposal of a study, and return what it says.
+
+    It raises what `propose_study` and `ledgerfed.init` raise; nothing is signed then.
+    """
+    if not purpose.strip():
+        raise InvalidValueError('a study needs a purpose; add --purpose "what it is to find out"')
+    asked, least, offer = _asked(directory, name, table, purpose, given, tell)
+    founder, notes = _founder(asked)
+    record = propose_study(asked.home, offer, founder, _besides(notes, tell))
+    made = _described(asked, settings_of(record.proposal), least, notes)
+    overlap = site_view(asked.home, record.name, None, tell).lines()
+    return replace(made, name=record.name, notes=(*made.notes, *overlap))
+
+
+def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeywords) -> Contribution:
+    """Return what a site brings to a study; what it has brought before stays, unless it is named anew.
+
+    Raises:
+        LedgerFedError: there is no such study, or a keyword is malformed.
+    """
+    record = StudyBook(directory).named(name)
+    files = own_files(record.folder).changed(
+        source_of(table, given), as_places(given["modalities"]), client_of(given)
+    )
+    has_named_task = (record.folder / JOINED).exists()
+    summary = summary_named(directory, name)
+    return Contribution(
+        source=files.source,
+        modalities=files.modalities,
+        client=files.client,
+        family=given["family"] or files.family,
+        other_size=given["other_size"],
+        task=given["task"] or (record.proposal.task if has_named_task else None),
+        least=given["least"] or (summary.own and summary.own.least) or FEWEST_IN_STUDY,
+        expose=listed_names(given["expose"]),
+    )
+
+
+def listed_names(given: str | Sequence[str]) -> list[str]:
+    """Return members' names, which may also stand in one text with commas."""
+    return [one.strip() for text in ([given] if isinstance(given, str) else given) for one in text.split(",")]
+
+
+def _asked(
+    directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
+) -> tuple[Asked, int, Offer]:
+    """Check the offer before any file is read; return also the fewest members with which it starts."""
+    home = consortium_home(directory)
+    offer = Offer(
+        name=name,
+        purpose=purpose,
+        invited=listed_names(given["invite"]),
+        least=given["least"],
+        days=given["days"],
+        predecessor=given["predecessor"],
+    )
+    invited, least = invited_to(home, offer)
+    return (
+        Asked(home=home, name=name, members=len(invited), table=table, given=given, tell=tell),
+        least,
+        offer,
+    )
+
+
+def _founder(asked: Asked) -> tuple[Founder, tuple[str, ...]]:
+    if (file := asked.given["file"]) is not None:
+        require_only_file(asked.table, asked.given)
+        return read_study_settings(Path(file), asked.name, asked.members), ()
+    with TemporaryDirectory() as scratch:
+        path = Path(scratch, _SCRATCH)
+        notes = write_study_settings(asked, path, UNWRITTEN)
+        try:
+            return read_study_settings(path, asked.name, asked.members), notes
+        except ConfigurationError as error:
+            why = str(error).removeprefix(f"{path}: ")
+            raise ConfigurationError(
+                f"{why}; --write FILE writes the settings for you to complete"
+            ) from error
+
+
+def _besides(notes: tuple[str, ...], tell: Reporter) -> Reporter:
+    """Return a reporter that passes on what neither the notes nor the settings in words will say."""
+
+    def hear(event: NodeEvent) -> None:
+        if event.name not in _OF_A_PLAN and not event.detail.endswith(notes):
+            tell(event.name, event.detail, **event.fields)
+
+    return CallbackReporter(hear)
+
+
+def _described(asked: Asked, settings: Settings, least: int, notes: tuple[str, ...]) -> Draft:
+    task, words, predecessor = (
+        task_named(settings.task_name()),
+        settings_in_words(settings),
+        asked.given["predecessor"],
+    )
+    if settings.privacy is not None:
+        mode = f"updates are hidden ({SECURE_SUM}): members learn only sums. --privacy {OPEN} changes that"
+    elif task.usual_privacy(hidden=True) == OPEN:
+        mode = (
+            f"updates are {OPEN}, as this task has no secure aggregation: the study's members read each one"
+        )
+    else:
+        mode = f"updates are {OPEN}, as you have asked: the study's members read each one"
+    caveats = planned_caveats(
+        least, has_noise=settings.privacy is not None and bool(settings.privacy.epsilon)
+    )
+    caveats = caveats if settings.privacy is not None else caveats[:1]  # the last is on sums
+    public = (
+        "all members of the consortium see these settings, also those who decline or are not invited. Of "
+        f"your data they contain {task.from_proposers_data(settings)}"
+    )
+    book = StudyBook(asked.home)
+    return Draft(
+        name=asked.name,
+        settings=words,
+        notes=(*notes, *(f"with {least} members, {line}" for line in caveats), mode, public),
+        predecessor=predecessor,
+        differences=() if predecessor is None else differences_from(book, predecessor, words),
+    )

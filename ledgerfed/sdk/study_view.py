@@ -1,0 +1,147 @@
+"""All that a site should know of one study before it answers, for `study show` and Python alike."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ledgerfed.display.text import visible
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.settings_words import differences, in_words
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.studies.answering import Contribution
+from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
+from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
+from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
+from ledgerfed.node.runtime.studies.wording import proposed_in_words, root_settings, settings_in_words
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StudyView:
+    """A study's `summary`, its `settings` by subject, and their `differences` from its predecessor's.
+
+    `disclosure` says what would leave the site, and `site` how the study stands to the site's policy and its
+    other studies. A root study has neither.
+    """
+
+    summary: StudySummary
+    settings: Mapping[str, str]
+    differences: tuple[str, ...] = ()
+    disclosure: StudyDisclosure | None = None
+    site: SiteView | None = None
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return self.summary.document() | {
+            "settings": dict(self.settings),
+            "differences": [*self.differences],
+            "disclosure": None if self.disclosure is None else self.disclosure.document(),
+            "site": None if self.site is None else self.site.document(),
+        }
+
+    def lines(self) -> Iterator[str]:
+        """Yield the same for people."""
+        study = self.summary
+        yield f"{study.name}: {study.state}; {study.detail}"
+        if study.proposed_at is not None:
+            when = clock(study.proposed_at)
+            yield f"Proposed by {study.proposer} at {when}, for {study.least} members or more"
+            yield f"Purpose, in the proposer's words: {study.purpose}"
+        if study.is_root:
+            yield f"It runs on the consortium's own contract, with {', '.join(study.members)}"
+            yield "`ledgerfed terms` says what this site discloses in it"
+        if study.contract is not None:
+            yield f"Contract: {study.contract}"
+        yield from section("Answers", map(_reply, study.answers))
+        yield from settings_lines(self.settings, study.predecessor, self.differences)
+        for part in (self.disclosure, self.site):
+            yield from () if part is None else part.lines()
+
+    def __str__(self) -> str:
+        return "\n".join(map(visible, self.lines()))
+
+
+def study_view(
+    directory: Path,
+    name: str,
+    tell: Reporter,
+    *,
+    brought: Contribution | None = None,
+    task: str | None = None,
+) -> StudyView:
+    """Return a study as this site sees it, with the files that it has `brought` or approved.
+
+    `task` names a plug-in that may be loaded.
+    Raises:
+        LedgerFedError: there is no such study, its folder is damaged, or what is brought cannot be read.
+    """
+    summary, book = summary_named(directory, name), StudyBook(directory)
+    if summary.is_root:
+        return StudyView(summary=summary, settings=_words_of(book, summary, loads=True))
+    record, predecessor = book.named(name), summary.predecessor
+    loads = may_load(record, task)
+    settings = proposed_in_words(record, loads=loads)
+    changes = () if predecessor is None else differences_from(book, predecessor, settings, loads=loads)
+    return StudyView(
+        summary=summary,
+        settings=settings,
+        differences=changes,
+        disclosure=disclosure_of(record, task),
+        site=site_view(book.home, name, brought, tell),
+    )
+
+
+def differences_from(
+    book: StudyBook, predecessor: str, settings: Mapping[str, str], *, loads: bool = True
+) -> tuple[str, ...]:
+    """Return how settings in words differ from those of an earlier study, or why that is not known.
+
+    Unless it `loads` their task, both are compared as they are written. It loads no other plug-in.
+    """
+    try:
+        study = summary_named(book.home, predecessor)
+        is_known = study.is_root or may_load(book.named(predecessor), settings.get("task"))
+        earlier = _words_of(book, study, loads=loads and is_known)
+    except LedgerFedError as error:
+        earlier = {"unreadable": str(error)}
+    if "unreadable" in earlier:
+        return (f"not known: {earlier['unreadable']}",)
+    return tuple(differences(earlier, settings))
+
+
+def settings_lines(
+    settings: Mapping[str, str], predecessor: str | None, changes: Iterable[str]
+) -> Iterator[str]:
+    """Yield settings in words, and their `changes` if they have a predecessor."""
+    yield from section("Settings", (f"{subject}: {text}" for subject, text in settings.items()))
+    if predecessor is not None:
+        yield from section(f"It succeeds {predecessor}, and", [*changes] or ["has the same settings"])
+
+
+def section(title: str, lines: Iterable[str]) -> list[str]:
+    """Return lines under a title; nothing if there is none."""
+    indented = [f"  {line}" for line in lines]
+    return [f"{title}:", *indented] if indented else []
+
+
+def _words_of(book: StudyBook, study: StudySummary, *, loads: bool) -> dict[str, str]:
+    if not study.is_root:
+        return proposed_in_words(book.named(study.name), loads=loads)
+    try:
+        settings = root_settings(book.home)
+        return settings_in_words(settings) if loads else in_words(settings.document())
+    except LedgerFedError as error:
+        return {"unreadable": str(error)}
+
+
+def _reply(reply: Reply) -> str:
+    said = {Part.ASKED: "has not answered", Part.MEMBER: "approved"}.get(reply.part, str(reply.part))
+    said += "" if reply.time is None or reply.part is Part.MISSED else f" at {clock(reply.time)}"
+    said += f", with at most {reply.size:,} rows" if reply.size else ""
+    said += f", for {reply.least} members or more" if (reply.least or 0) > 2 else ""
+    said += f"; accepts exposing {', '.join(reply.exposes)}" * bool(reply.exposes)
+    said += "; votes to close it" * reply.votes_to_close
+    return f"{reply.member}: {said}" + (f"; its reason: {reply.reason}" if reply.reason else "")

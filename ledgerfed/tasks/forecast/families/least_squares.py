@@ -1,0 +1,130 @@
+"""Linear models on columns of the basis, by closed-form least squares (QR, `data.regression.information`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from ledgerfed.data.regression.design import Design
+from ledgerfed.data.regression.information import information
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.tasks.forecast.families.iterated import iterate, system_of
+from ledgerfed.tasks.forecast.families.orders import ROWS_PER_COEFFICIENT, aicc
+from ledgerfed.tasks.forecast.families.state_space import on_grid
+
+
+@dataclass(frozen=True, slots=True)
+class Linear:
+    """Coefficients on some columns of the basis, rounded (`on_grid`)."""
+
+    columns: tuple[int, ...]
+    parameters: tuple[float, ...]
+    family: str = "arx"
+
+    def one_step(self, design: Design) -> Floats:
+        """Return X θ on the columns, float64 [T]; NaN where one of them is missing."""
+        return np.asarray(design.X[:, self.columns] @ np.array(self.parameters), dtype=np.float64)
+
+    def ahead(self, design: Design, steps: int) -> Floats:
+        """Return predictions made `steps` grid steps before, float64 [T]; NaN where a column is missing.
+
+        Raises:
+            InvalidValueError: they need a value of a channel that is not known so early.
+        """
+        system = system_of(design.basis)
+        equations = np.zeros((system.size, design.basis.width))
+        equations[0, list(self.columns)] = self.parameters
+        for column in np.flatnonzero(equations[0]).tolist():
+            if system.variable[column] > 0 and system.lag[column] < steps:
+                raise InvalidValueError(
+                    f"{self.family!r} does not predict {design.basis.names[column]!r}, needed {steps} steps "
+                    "ahead; take 'varx'"
+                )
+        return iterate(design, equations, steps)
+
+
+def fit_linear(
+    family: str, design: Design, columns: Sequence[int], used: Sequence[int] | None = None
+) -> Linear:
+    """Return the least-squares fit on `columns`; a constant column gets the coefficient 0.
+
+    Args:
+        used: which of the columns are fitted, the others get the coefficient 0; by default all of them.
+
+    Raises:
+        FitError: too few rows, or the columns reproduce the target exactly.
+    """
+    used = columns if used is None else used
+    if not used:
+        raise FitError(f"{family!r} finds no column of its own in {list(design.basis.names)}")
+    X, y = design.sample()
+    try:
+        found = information(X[:, used], y, y, 1.0).theta()
+    except InvalidValueError as error:
+        raise FitError(f"{family!r} cannot be fitted: {error}") from error
+    theta = dict(zip(used, found, strict=True))
+    return Linear(tuple(columns), on_grid([theta.get(column, 0.0) for column in columns]), family)
+
+
+def nested_order(X: Floats, y: Floats, fixed: int) -> int:
+    """Return how many columns of X [n, d] after the first `fixed` predict y [n] best, by AICc.
+
+    One QR decomposition gives the sum of squares of every leading set of columns; a tie goes to the smaller.
+    """
+    Q, R = np.linalg.qr(X)
+    explained = np.where(np.abs(np.diag(R)) > 1e-9 * np.abs(R).max(), Q.T @ y, 0.0) ** 2
+    sse = float(y @ y) - np.concatenate([[0.0], np.cumsum(explained)])
+    n = len(y)
+    criteria = [
+        aicc(n * float(np.log(max(sse[d], 1e-300) / n)), n, d + 1)
+        for d in range(fixed, min(X.shape[1], n // ROWS_PER_COEFFICIENT) + 1)
+    ]
+    return int(np.argmin(criteria)) if criteria else 0
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Staying:
+    """Coefficients of an autoregression that stays where the series is: `theta` float64 [d].
+
+    Another one expects a series to return to its mean, and the temperature of a machine may stay where it has
+    risen to. With lags that sum to 1 and no constant, no level is more usual than another (a unit root). Both
+    forecast together: the `share` of this one, between 0 and 1, follows from how well each fits the rows
+    (Hansen 2010, Journal of Econometrics 158).
+    """
+
+    theta: Floats
+    share: float
+
+
+def stay(rows: Design, theta: Floats, trained: int) -> Staying:
+    """Return an autoregression fitted again with a unit root.
+
+    Args:
+        rows: the rows that it forecasts; their columns begin with lags of the target.
+        theta: its coefficients without that, float64 [d].
+        trained: how many rows, from the first, may be fitted to.
+    """
+    lags, used = len(rows.basis.lags), rows.rows[:trained]
+    X, y = rows.X[:trained][used], rows.y[:trained][used]
+    others = [column for column in range(lags, X.shape[1]) if theta[column] and np.ptp(X[:, column]) > 0]
+    newest = X[:, 0]
+    changes = np.column_stack([X[:, 1:lags] - newest[:, None], X[:, others]])
+    found = np.zeros_like(theta)
+    found[[*range(1, lags), *others]] = np.linalg.lstsq(changes, y - newest, rcond=None)[0]
+    found[0] = 1 - found[1:lags].sum()
+    return Staying(found, _share(y - X @ theta, y - X @ found, int((theta != 0).sum()), changes.shape[1]))
+
+
+def _share(free: Floats, staying: Floats, numbers: int, fewer: int) -> float:
+    """Return how much the second fit counts, from both fits' errors and how many numbers each has.
+
+    Mallows' criterion of each, C, gives the weights exp(-C / 2).
+    """
+    noise = float(free @ free) / max(1, len(free) - numbers)
+    if not noise:
+        return 0.0
+    worse = float(staying @ staying - free @ free) / noise + 2 * (fewer - numbers)
+    return float(1 / (1 + np.exp(np.clip(worse / 2, -50, 50))))

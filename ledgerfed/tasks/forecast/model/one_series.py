@@ -1,0 +1,170 @@
+"""Forecasts the next rows of one series with prediction intervals, with and without the global model.
+
+Rules:
+- a series without a value as far back as the shared model looks has ended: it gets no forecast;
+- days and hours at which a series never has a value are left out (`series.closed_days`). If all that are
+  asked for are such, the rows are counted from the next opening;
+- Chronos-2 takes part if it is installed (`forecast.model.ensemble`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import partial
+from statistics import NormalDist
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.imputation import last_season
+from ledgerfed.data.series import Panel
+from ledgerfed.data.series.arrays import Booleans, Floats, Times
+from ledgerfed.data.series.closed_days import ClosedDays, closed_days
+from ledgerfed.data.series.frequency import HOUR
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.limits import MOST_HORIZON
+from ledgerfed.tasks.forecast.families.chronos import Chronos
+from ledgerfed.tasks.forecast.model.cold_start import FEWEST_VALUES, fewest_values
+from ledgerfed.tasks.forecast.model.diagnostics import rows_late
+from ledgerfed.tasks.forecast.model.ensemble import PRETRAINED, Ensemble, add, heaviest_first
+from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
+from ledgerfed.tasks.forecast.model.idle_rows import error_sizes, idle_rows
+from ledgerfed.tasks.forecast.model.intervals import excesses, half_widths, telling, trend_doubt
+from ledgerfed.tasks.forecast.model.network import Network, Shared
+from ledgerfed.tasks.forecast.model.own_models import Combined
+from ledgerfed.tasks.forecast.model.result import Bands, Forecast
+from ledgerfed.tasks.forecast.model.selection import AUTO
+from ledgerfed.tasks.forecast.model.training.local import until
+from ledgerfed.tasks.forecast.model.zero_shot import pretrained_forecast
+
+ALWAYS_THE_SAME: Final = "it has always had the same value, so that is its forecast"
+BY_OTHERS_YEARS: Final = "it has no earlier year of its own; the yearly season is the federation's"
+
+
+def forecast(
+    panel: Panel,
+    basis: Basis,
+    model: Shared,
+    steps: int,
+    levels: Iterable[float] = (),
+    after: np.datetime64 | None = None,
+    pretrained: Chronos | None = None,
+    family: str = AUTO,
+    added: Network | None = None,
+) -> Forecast:
+    """Forecast the `steps` rows after a time, with a band for each level in per cent.
+
+    The time is an instant, by default that of the panel's last value. Where columns that are known ahead lack
+    a value, their median stands in. An `added` network takes part beside the shared `model`.
+    Raises:
+        InvalidValueError: the panel does not fit the basis, is too short, has ended, or never has values on
+            the requested days.
+    """
+    late = 0 if after is None else rows_late(panel, after)
+    known, closed = len(until(panel, 0)), closed_days(panel)
+    if late - _closed_ahead(panel, closed, min(late, MOST_HORIZON)).sum() > max(basis.reach, 1):
+        last = panel.frequency.label(panel.times[known - 1])
+        raise InvalidValueError(f"{panel.name!r} has no value since {last}, and others have; has it ended?")
+    start, times = _next_times(panel, known + late - 1, steps, after)
+    every = panel.rows_at(times) - known
+    steps = int(max(every.max(), 0)) + 1
+    asked = until(panel, steps)
+    shut = closed.rows(asked)[known + every]
+    rows = np.maximum(every[~shut], 0)  # the next hour stands in for one that the clock repeats
+    if not rows.size:
+        opening = int(np.argmin(_closed_ahead(panel, closed, late + MOST_HORIZON)[late:]))
+        if not opening:
+            raise InvalidValueError(f"{panel.name!r} never has values on {closed}; ask when it is open")
+        return forecast(panel, basis, model, opening + len(times), levels, after, pretrained, family, added)
+    made = partial(
+        Forecast, panel.name, start, times[~shut], closed=times[shut], zone=panel.zone, rule=panel.rule
+    )
+    if not np.nanstd(panel.target) and (~np.isnan(panel.target)).sum() >= min(
+        FEWEST_VALUES, fewest_values(panel.frequency)
+    ):
+        value = np.full(len(rows), float(np.nanmax(panel.target)))  # no model can be fitted to it
+        return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
+    member = trained(asked, basis, steps, model, family, added)
+    together, alone = member.forecasts(steps)
+    mean, own = together.coming(member.trained), alone.coming(member.trained)
+    if np.isnan(mean[rows]).any():
+        raise InvalidValueError(
+            f"{panel.name!r} lacks readings of a column that its models need, in its newest rows"
+        )
+    bands, measured = _bands(member, together, levels)
+    combined = Ensemble(mean, own, bands, heaviest_first(together.parts))
+    if pretrained is not None:
+        combined = add(
+            combined, PRETRAINED, pretrained_forecast(pretrained, member.own.candidates, steps, bands.keys())
+        )
+    return made(
+        combined.mean[rows],
+        combined.alone[rows],
+        last_season(asked, known, steps)[rows],
+        {level: (low[rows], high[rows]) for level, (low, high) in combined.bands.items()},
+        max(1, measured - late),
+        together.rests or BY_OTHERS_YEARS * member.view.profile.untested,
+        parts=combined.parts,
+        notes=(*member.own.notes, *together.notes),
+    )
+
+
+def _closed_ahead(panel: Panel, closed: ClosedDays, rows: int) -> Booleans:
+    """Return which of so many rows after a panel's last value are closed, bool [rows]."""
+    return closed.rows(until(panel, rows))[-rows:] if rows else np.zeros(0, bool)
+
+
+def _next_times(
+    panel: Panel, row: int, steps: int, after: np.datetime64 | None
+) -> tuple[np.datetime64, Times]:
+    """Return the instant of a row, and the `steps` instants of the grid that follow it.
+
+    A time that the clock skips is none of them. An hour that it repeats comes twice, if rows are no longer;
+    `after` says in which of the two the row lies.
+    """
+    zone = panel.zone
+    if zone is None:
+        return panel.grid([row])[0], panel.grid(row + np.arange(1, steps + 1))
+    if panel.period > HOUR:
+        instants = zone.instants(panel.grid(row + np.arange(steps + 1)))
+        return instants[0], instants[1:]
+    hour = -(-HOUR // panel.period)
+    shown = zone.occurrences(panel.grid(row + np.arange(-hour, steps + 2 * hour + 1)))
+    start = zone.instants(panel.grid([row]))[0]
+    if after is not None and after in shown and start - HOUR <= after < start:
+        start = after
+    return start, shown[shown > start][:steps]
+
+
+def _bands(member: Forecaster, found: Combined, levels: Iterable[float]) -> tuple[Bands, int]:
+    """Return the prediction intervals of the rows after the known ones, and how many were measured.
+
+    Those of idle rows (`forecast.model.idle_rows`), such as all of intermittent demand, begin at the least
+    value, so only errors above the forecast count. Other rows are measured without the idle ones.
+    """
+    steps, frequency, mean = len(found.paths), member.view.basis.frequency, found.coming(member.trained)
+    missed, middle = telling(member.errors(found), frequency), member.standard(mean)
+    known, rows = member.values[: member.trained], missed.shape[1]
+    wider = trend_doubt(missed, frequency, steps, int((~np.isnan(member.values)).sum()))
+    idle, usual = idle_rows(known, frequency.cycles, rows, steps)
+    resting, running = _errors_in(missed, idle[:rows]), _errors_in(missed, ~idle[:rows])
+    sizes, doubt = error_sizes(running, usual), member.view.profile.doubt(steps)
+    bands = {}
+    for level in levels:
+        above, around = (
+            np.pad(measured, (0, steps - len(missed)), mode="edge")
+            for measured in (excesses(resting, level / 100), half_widths(running / sizes[:rows], level / 100))
+        )
+        measured = np.where(idle[rows:], above, around * sizes[rows:])
+        half = np.hypot(wider * measured, NormalDist().inv_cdf(0.5 + level / 200) * doubt)
+        least = np.minimum(np.nanmin(known[-rows:]), mean)
+        lower = np.where(idle[rows:], least, member.in_unit(middle - half))
+        bands[level] = lower, np.maximum(mean, member.in_unit(middle + half))
+    return bands, len(missed)
+
+
+def _errors_in(errors: Floats, rows: Booleans) -> Floats:
+    """Return the `errors` [h, T] with NaN outside these `rows`; all of them if a horizon would have none."""
+    found = np.where(rows, errors, np.nan)
+    return errors if np.isnan(found).all(axis=1).any() else found

@@ -1,0 +1,74 @@
+"""Weighs models by their errors in rolling-origin validation.
+
+Rules:
+- the models are fitted without the newest rows, a third at most. Each of these rows is then an origin;
+- all models are judged on the same forecasts, by the mean squared error at horizons near the one weighed;
+- a weight is the prior times exp(-EVIDENCE n d (1 + d)), where d is the logarithm of that error over the best
+  one, and n the number of errors over the root of the horizon, since they overlap. So many rows or a large
+  difference decide, and otherwise the models are averaged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.series.arrays import Floats, Integers
+from ledgerfed.data.series.frequency import Frequency
+
+VALIDATED: Final = 200
+"""The rows that are left out of a long series, unless three horizons or two seasons are more."""
+EVIDENCE: Final = 0.15
+"""What an error counts. The likelihood of independent normal errors would give it 0.5."""
+NEGLIGIBLE: Final = 0.02
+"""A model whose weight stays below this at every horizon takes no part."""
+_FEWEST: Final = 3
+_BANDS: Final = 12
+"""Weights are computed at so many horizons, and interpolated between."""
+_TINY: Final = 1e-12
+
+
+def first_validated(values: Floats, steps: int, frequency: Frequency) -> int:
+    """Return the first row that is left out of the fits, for a series' known `values` [T]; T for none.
+
+    A series that has two seasons keeps them.
+    """
+    known = np.flatnonzero(~np.isnan(values))
+    left_out = min(len(known) // 3, max(VALIDATED, 3 * steps, 2 * max(frequency.cycles, default=1)))
+    if (spare := len(known) - 2 * frequency.season) >= 0:
+        left_out = min(left_out, spare)
+    return int(known[-left_out]) if left_out >= _FEWEST or left_out == len(known) // 3 > 0 else len(values)
+
+
+def unseen_errors(paths: Floats, values: Floats, cut: int) -> Floats:
+    """Return the errors of forecasts made after a fit to the rows before `cut`, float64 [steps, T - cut]."""
+    missed = values[cut:] - paths[:, cut : len(values)]
+    missed[np.arange(missed.shape[1]) < np.arange(len(paths))[:, None]] = np.nan
+    return np.asarray(missed)
+
+
+def weights(errors: Sequence[Floats], prior: Sequence[float]) -> Floats:
+    """Return each model's weight at each horizon, float64 [models, steps], from its `unseen_errors`."""
+    squares, steps = np.array(errors) ** 2, len(errors[0])
+    common = ~np.isnan(squares).any(axis=0)
+    counts = common.sum(axis=1)
+    found = np.tile(np.array(prior, np.float64)[:, None], steps)
+    if (measured := np.flatnonzero(counts >= np.clip(counts[0], 1, _FEWEST))).size:
+        losses = np.where(common, squares, 0.0).sum(axis=2)[:, measured] / counts[measured] + _TINY
+        found *= _support(losses / losses.mean(axis=0), counts[measured], measured + 1, steps)
+    found /= found.sum(axis=0)
+    found[found.max(axis=1) < NEGLIGIBLE] = 0.0
+    return np.asarray(found / found.sum(axis=0))
+
+
+def _support(losses: Floats, counts: Integers, horizons: Integers, steps: int) -> Floats:
+    """Return the factors [models, steps] for `losses` [models, k] of so many errors at `horizons` [k]."""
+    asked = np.linspace(0, np.log(steps), min(steps, _BANDS))
+    near = np.exp(-0.5 * (asked[:, None] - np.log(horizons)) ** 2) * counts / horizons
+    near /= near.sum(axis=1, keepdims=True)
+    logs = np.log(losses @ near.T)
+    worse = logs - logs.min(axis=0)
+    evidence = -EVIDENCE * (near @ (counts / np.sqrt(horizons))) * worse * (1 + worse)
+    return np.exp([np.interp(np.log(np.arange(1, steps + 1)), asked, one) for one in evidence])

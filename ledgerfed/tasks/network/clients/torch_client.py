@@ -1,0 +1,375 @@
+"""A client made of a `torch.nn.Module` and its data.
+
+A worker may import this under the member's interpreter, so it needs PyTorch and numpy only.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from fnmatch import fnmatchcase
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError
+from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics
+from ledgerfed.tasks.network.clients.frozen import (
+    frozen_names,
+    frozen_weights,
+    is_pinning,
+    tensors_of,
+    untied,
+)
+
+_missing: ImportError | None = None
+try:
+    import torch
+    from torch.nn import functional
+except ImportError as error:  # raised by the constructor: `from ledgerfed import *` needs no PyTorch
+    _missing = error
+
+Loss = Callable[[Any, Any], Any]
+"""The mean loss of a batch, from the module's outputs and the targets."""
+_TARGET_KEYS: Final = ("label", "labels", "target", "y")
+_TINY_RATE: Final = 5e-6
+"""Below this learning rate, steps need a finer grid than the usual one."""
+
+
+class TorchClient:
+    """Trains `module` on `train`, and evaluates it on `validation` or, without that, on `train`.
+
+    Data is a pair `(x, y)` of tensors or arrays, a `Dataset`, or a `DataLoader`. Further inputs may stand
+    before `y`, and a batch may be a dict with the key `label`, `labels`, `target` or `y`. Without a `loss`,
+    integer targets are classes (cross-entropy of logits; one output is the logit of class 1), and others are
+    fitted by mean squared error. Each call of `fit` runs `epochs` with a new `optimizer(parameters, lr=)`,
+    Adam unless given; `distil` runs `distil_epochs`. Shuffling and dropout follow from `seed` and the round.
+    A `proximal_mu` in the config of `fit` adds FedProx's term to the loss.
+
+    With `pin_frozen`, parameters that need no gradient do not travel, tied ones travel once, and all members
+    must have the same frozen ones. By default that holds for a module of over 50 million values. `personal`
+    layers are trained and stay with the member; they are given by name, by pattern or by class.
+
+    Raises:
+        InvalidValueError: the module, the data or a setting is none of that.
+        ConfigurationError: PyTorch is not installed.
+    """
+
+    def __init__(
+        self,
+        module: torch.nn.Module,
+        train: Any,
+        validation: Any = None,
+        loss: Loss | None = None,
+        *,
+        epochs: int = 1,
+        batch_size: int = 32,
+        learning_rate: float = 1e-3,
+        optimizer: Callable[..., Any] | None = None,
+        distil_epochs: int = 1,
+        seed: int = 0,
+        pin_frozen: bool | None = None,
+        personal: str | type | Iterable[str | type] = (),
+    ) -> None:
+        if _missing is not None:
+            raise ConfigurationError("TorchClient needs PyTorch: pip install torch") from _missing
+        if not isinstance(module, torch.nn.Module) or not list(module.parameters()):
+            raise InvalidValueError(
+                f"a {type(module).__name__} has no weights; pass a torch.nn.Module that has"
+            )
+        if isinstance(optimizer, torch.optim.Optimizer):
+            raise InvalidValueError(
+                f"pass the optimizer's class, as in torch.optim.{type(optimizer).__name__}"
+            )
+        for name, count in ("epochs", epochs), ("batch_size", batch_size), ("distil_epochs", distil_epochs):
+            if not isinstance(count, int) or count < 1:
+                raise InvalidValueError(f"{name} is {count!r}; give a positive integer")
+        self.module = module
+        if pin_frozen is not None and not isinstance(pin_frozen, bool):
+            raise InvalidValueError(f"pin_frozen is {pin_frozen!r}; give True, False or None")
+        self._personal = _personal_names(module, personal) if personal else []
+        self._at_home = set(self._personal)
+        self._pinned: dict[str, Any] = {}
+        if is_pinning(module, pin_frozen):
+            tensors = tensors_of(module)
+            self._pinned = {
+                name: one for name, one in frozen_weights(module).items() if name not in self._personal
+            }
+            self._at_home |= {*frozen_names(module), *(tensors.keys() - untied(tensors).keys())}
+        self.parameter_names = list(self._state())
+        if isinstance(learning_rate, float) and 0 < learning_rate < _TINY_RATE:
+            self.weight_resolution = learning_rate / 256
+        self._train = _checked("train", train)
+        self._validation = self._train if validation is None else _checked("validation", validation)
+        self._loss, self._optimizer, self._learning_rate = loss, optimizer or torch.optim.Adam, learning_rate
+        self._epochs, self._distil_epochs, self._batch_size = epochs, distil_epochs, batch_size
+        self._seed, self._round, self._calls = seed, 0, 0
+
+    def get_parameters(self, config: Config | None = None) -> list[Array]:  # noqa: ARG002 - Flower's signature
+        """Return copies of the shared tensors of the module's `state_dict`; bfloat16 becomes float32."""
+        return [_to_numpy(tensor) for tensor in self._state().values()]
+
+    def set_parameters(self, parameters: Sequence[Array]) -> None:
+        """Load arrays in the order of `parameter_names`; FitError: they are of another architecture."""
+        state = self._state()
+        if len(parameters) != len(state):
+            raise FitError(
+                f"the module has {len(state)} tensors, and the federation's model has {len(parameters)}; use "
+                "the founder's architecture"
+            )
+        for (name, tensor), array in zip(state.items(), parameters, strict=True):
+            if tuple(tensor.shape) != array.shape:
+                raise FitError(
+                    f"the module's {name!r} has the shape {list(tensor.shape)}, and the federation's is "
+                    f"{list(array.shape)}; use the founder's architecture"
+                )
+            tensor.copy_(_to_tensor(array))
+            if name.endswith("running_var"):  # a federation under rules 6 may have a negative one
+                tensor.clamp_(min=0)
+
+    def frozen_parameters(self) -> dict[str, Any]:
+        """Return the frozen tensors that do not travel, by name."""
+        return dict(self._pinned)
+
+    def get_personal(self) -> dict[str, Array]:
+        """Return copies of the personal tensors, by name."""
+        tensors = self.module.state_dict()
+        return {name: _to_numpy(tensors[name]) for name in self._personal}
+
+    def set_personal(self, arrays: Mapping[str, Array]) -> None:
+        """Load what `get_personal` returned; FitError: it is of other layers."""
+        tensors = self.module.state_dict()
+        own = {(name, tuple(tensors[name].shape)) for name in self._personal}
+        if odd := own ^ {(name, array.shape) for name, array in arrays.items()}:
+            raise FitError(
+                f"the stored personal layers and the module's differ in {min(odd)[0]!r}; name the same layers"
+            )
+        for name, array in arrays.items():
+            tensors[name].copy_(_to_tensor(array))
+
+    def fit(self, parameters: list[Array], config: Config) -> tuple[list[Array], int, Metrics]:
+        """Train from `parameters`; return the new ones, and the examples and loss of the last epoch."""
+        self.set_parameters(parameters)
+        mu = float(config.get("proximal_mu", 0))
+        loss, examples = self._descend(self._train, self._own_loss, self._epochs, config, mu)
+        return self.get_parameters(), examples, {"loss": loss}
+
+    def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:  # noqa: ARG002
+        """Return the mean loss, the number of examples and, for classes, the `accuracy`."""
+        self.set_parameters(parameters)
+        self.module.eval()
+        total, examples, hits = 0.0, 0, []
+        with torch.no_grad(), self._seeded(0):
+            for outputs, y in map(self._forward, self._batches(self._validation, shuffle=False)):
+                total += float(self._own_loss(outputs, y)) * len(y)
+                examples += len(y)
+                if not y.is_floating_point() and (hit := _hits(_logits(outputs), y)) is not None:
+                    hits.append(hit)
+        metrics = {"accuracy": float(torch.cat(hits).float().mean())} if hits else {}
+        return total / max(examples, 1), examples, metrics
+
+    def predict(self, x: Array) -> Array:
+        """Return class probabilities, or the outputs of a regression, float32 [examples, ...]."""
+        self.module.eval()
+        with torch.no_grad():
+            parts = _to_tensor(x).split(self._batch_size)
+            outputs = torch.cat([_logits(self.module(self._placed(part))) for part in parts]).float()
+        if self._gives_logits():
+            outputs = outputs.sigmoid() if self._is_binary(outputs) else outputs.softmax(1)
+        return _to_numpy(outputs)
+
+    def distil(self, x: Array, targets: Array, config: Config) -> None:
+        """Train the module towards `targets`, which are of the kind that `predict` returns."""
+        loss = self._soft_loss if self._gives_logits() else _squared_error
+        data = _to_tensor(x), _to_tensor(targets)
+        self._descend(data, lambda outputs, y: loss(_logits(outputs), y), self._distil_epochs, config)
+
+    def _descend(
+        self, data: Any, loss_of: Loss, epochs: int, config: Config, mu: float = 0
+    ) -> tuple[float, int]:
+        number = int(config.get("server_round", 0))
+        self._round, self._calls = number, self._calls + 1 if number == self._round else 1
+        trained = [weight for weight in self.module.parameters() if weight.requires_grad]
+        for name in (name for name, weight in self._pinned.items() if weight.requires_grad):
+            raise FitError(
+                f"the module's {name!r} was pinned as frozen, and now needs a gradient; keep it frozen"
+            )
+        anchors = self._anchors() if mu else []
+        optimizer = self._optimizer(trained, lr=self._learning_rate)
+        self.module.train()
+        with self._seeded(number, self._calls):
+            for _ in range(epochs):
+                total, examples = 0.0, 0
+                for outputs, y in map(self._forward, self._batches(data, shuffle=True)):
+                    loss = loss_of(outputs, y)
+                    optimizer.zero_grad()
+                    (loss + mu / 2 * sum((now - then).square().sum() for now, then in anchors)).backward()
+                    optimizer.step()
+                    total, examples = total + loss.item() * len(y), examples + len(y)
+        return total / max(examples, 1), examples
+
+    def _anchors(self) -> list[tuple[Any, Any]]:
+        """Return each shared weight that is trained, with a copy of it."""
+        tensors = untied(tensors_of(self.module))
+        shared = (tensor for name, tensor in tensors.items() if name not in self._at_home)
+        return [(weight, weight.detach().clone()) for weight in shared if weight.requires_grad]
+
+    @contextmanager
+    def _seeded(self, *place: int) -> Iterator[None]:
+        """Draw from the client's seed, and leave the caller's random state on the CPU as it was."""
+        with torch.random.fork_rng(devices=[]):
+            torch.manual_seed(int(np.random.SeedSequence([self._seed, *place]).generate_state(1)[0]))
+            yield
+
+    def _batches(self, data: Any, *, shuffle: bool) -> Any:
+        if not isinstance(data, tuple | torch.utils.data.Dataset):
+            return data
+        if isinstance(data, torch.utils.data.IterableDataset):
+            return torch.utils.data.DataLoader(data, self._batch_size)
+        count = len(data[0] if isinstance(data, tuple) else data)
+        batches = list((torch.randperm(count) if shuffle else torch.arange(count)).split(self._batch_size))
+        if len(batches) > 1 and len(batches[-1]) == 1 < self._batch_size:  # batch norm refuses one example
+            batches[-2:] = [torch.cat(batches[-2:])]
+        if isinstance(data, tuple):
+            return ([part[rows] for part in data] for rows in batches)
+        return (torch.utils.data.default_collate([data[at] for at in rows.tolist()]) for rows in batches)
+
+    def _forward(self, batch: Any) -> tuple[Any, Any]:
+        inputs, y = _split(batch)
+        if isinstance(inputs, dict):
+            outputs = self.module(**{name: self._placed(part) for name, part in inputs.items()})
+        else:
+            outputs = self.module(*map(self._placed, inputs))
+        return outputs, self._placed(y)
+
+    def _placed(self, part: Any) -> Any:
+        """Return a tensor on the module's device and, if it is floating-point, in the module's type."""
+        if not torch.is_tensor(part):
+            return part
+        weight = next(self.module.parameters())
+        return part.to(weight.device, weight.dtype if part.is_floating_point() else None)
+
+    def _own_loss(self, outputs: Any, y: Any) -> Any:
+        if self._loss is not None:
+            is_torchs = getattr(self._loss, "__module__", "").startswith("torch.")
+            return self._loss(_logits(outputs) if is_torchs else outputs, y)
+        outputs = _logits(outputs)
+        if y.is_floating_point():
+            return _squared_error(outputs, y)
+        if self._is_binary(outputs):
+            if bool(((y < 0) | (y > 1)).any()):
+                raise FitError(
+                    f"the module has one output and the integer targets run from {int(y.min())} to "
+                    f"{int(y.max())}; give it one for each class, or make the targets floats for a regression"
+                )
+            return self._soft_loss(outputs, y.to(outputs.dtype))
+        return functional.cross_entropy(outputs, y.long().reshape(len(y), *outputs.shape[2:]))
+
+    def _soft_loss(self, outputs: Any, targets: Any) -> Any:
+        """Return the cross-entropy with probabilities; after a median they need not sum to one."""
+        targets = targets.clamp(0, 1).reshape(outputs.shape)
+        if self._is_binary(outputs):
+            return functional.binary_cross_entropy_with_logits(outputs, targets)
+        return functional.cross_entropy(outputs, functional.normalize(targets, p=1, dim=1))
+
+    def _is_binary(self, outputs: Any) -> bool:
+        return outputs.ndim == 1 or outputs.shape[1] == 1 or self._uses(*_binary_losses())
+
+    def _gives_logits(self) -> bool:
+        if self._uses(*_binary_losses(), torch.nn.CrossEntropyLoss, functional.cross_entropy):
+            return True
+        with self._seeded(0):
+            return not _split(next(iter(self._batches(self._train, shuffle=False))))[1].is_floating_point()
+
+    def _uses(self, *losses: Any) -> bool:
+        return self._loss in losses or type(self._loss) in losses
+
+    def _state(self) -> dict[str, Any]:
+        state = self.module.state_dict().items()
+        return {name: value for name, value in state if torch.is_tensor(value) and name not in self._at_home}
+
+
+def _personal_names(module: Any, personal: Any) -> list[str]:
+    """Return the names of the tensors in the layers that are given by name, pattern or class."""
+    tensors, chosen = tensors_of(module), set()
+    for layer in personal if isinstance(personal, Iterable) and not isinstance(personal, str) else [personal]:
+        if isinstance(layer, type):
+            starts = tuple(f"{n}.".lstrip(".") for n, one in module.named_modules() if isinstance(one, layer))
+            names = [name for name in tensors if name.startswith(starts)]
+        elif isinstance(layer, str):
+            names = [name for name in tensors if fnmatchcase(name, layer) or fnmatchcase(name, f"{layer}.*")]
+        else:
+            names = []
+        if not names:
+            raise InvalidValueError(
+                f"personal has {getattr(layer, '__name__', layer)!r:.60}, which is no name or class of a "
+                f"layer with weights; name one as the state_dict does, such as {[*tensors][-1]!r}"
+            )
+        chosen |= {id(tensors[name]) for name in names}
+    return [name for name, tensor in tensors.items() if id(tensor) in chosen]
+
+
+def _logits(outputs: Any) -> Any:
+    """Return the tensor in the outputs of a Hugging Face model; other outputs as they are."""
+    return getattr(outputs, "logits", outputs)
+
+
+def _checked(name: str, data: Any) -> Any:
+    """Return data as a tuple of tensors, a `Dataset`, or batches that can be read again and again."""
+    if isinstance(data, tuple | list) and all(hasattr(part, "shape") for part in data):
+        parts = tuple(map(_to_tensor, data))
+        lengths = [len(part) for part in parts]
+        if len(parts) < 2 or len(set(lengths)) > 1 or not lengths[0]:
+            raise InvalidValueError(f"{name} has arrays of {lengths} examples; give x and y, equally long")
+        return parts
+    is_batches = isinstance(data, Iterable) and not isinstance(data, Iterator | str | Mapping)
+    if hasattr(data, "shape") or not (is_batches or isinstance(data, torch.utils.data.Dataset)):
+        raise InvalidValueError(f"{name} is a {type(data).__name__}; give (x, y), a Dataset or a DataLoader")
+    return list(data) if isinstance(data, tuple) else data
+
+
+def _split(batch: Any) -> tuple[Any, Any]:
+    """Return the inputs of a batch, as a list or by keyword, and its targets."""
+    if isinstance(batch, tuple | list) and len(batch) > 1:
+        return batch[:-1], batch[-1]
+    key = next((key for key in _TARGET_KEYS if key in batch), None) if isinstance(batch, Mapping) else None
+    if key is None:
+        raise FitError(
+            f"a batch, a {type(batch).__name__}, has no targets; make it (x, y), or a dict with one of the "
+            f"keys {', '.join(_TARGET_KEYS)}"
+        )
+    inputs = {name: part for name, part in batch.items() if name != key}
+    return inputs if len(inputs) > 1 else list(inputs.values()), batch[key]
+
+
+def _squared_error(outputs: Any, y: Any) -> Any:
+    if outputs.numel() != y.numel():
+        raise FitError(
+            f"the module's outputs are {list(outputs.shape)} and the floating-point targets {list(y.shape)}; "
+            "make classes integers, or pass a loss"
+        )
+    return functional.mse_loss(outputs, y.reshape(outputs.shape))  # [n] against [n, 1] would broadcast
+
+
+def _hits(outputs: Any, y: Any) -> Any:
+    """Return which classes are predicted rightly; None if the outputs are no logits of them."""
+    if not torch.is_tensor(outputs):
+        return None
+    chosen = outputs > 0 if outputs.numel() == y.numel() else outputs.argmax(min(1, outputs.ndim - 1))
+    return chosen.flatten() == y.flatten() if chosen.numel() == y.numel() else None
+
+
+def _to_tensor(values: Any) -> Any:
+    return (
+        values if torch.is_tensor(values) else torch.from_numpy(np.require(values, requirements=("C", "W")))
+    )
+
+
+def _to_numpy(tensor: Any) -> Array:
+    dtype = torch.float32 if tensor.dtype == torch.bfloat16 else tensor.dtype
+    array: Array = tensor.detach().to("cpu", dtype, copy=True).numpy()
+    return array
+
+
+def _binary_losses() -> tuple[Any, ...]:
+    return torch.nn.BCEWithLogitsLoss, functional.binary_cross_entropy_with_logits

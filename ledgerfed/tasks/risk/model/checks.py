@@ -1,0 +1,133 @@
+"""Finds what spoils a risk model without any error: other units, and features that give the outcome away."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.metrics import auroc
+from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
+from ledgerfed.data.modalities.outcomes import Outcomes
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, decimal, standardised
+
+Variable = tuple[str, str]
+"""The names of a modality and of one of its variables."""
+LEVELS: Final = frozenset(("", "last", "first", "recent", "initial", "mean", "min", "max"))
+"""The statistics that are values of the variable itself."""
+FACTOR: Final = 2.0
+FAR: Final = 3.0
+"""Other units are suspected where a median is FACTOR times the centre, and beyond FAR scales from it."""
+NEARLY_PERFECT: Final = 0.998
+FEWEST_UNITS: Final = 10
+"""A feature is suspected of giving the outcome away only with so many units in each class."""
+MOST_CHECKED: Final = 20_000
+
+
+def in_other_units(
+    basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
+) -> dict[Variable, str]:
+    """Return the variables whose values are off by a factor, each with a line that says so."""
+    columns = {(c.modality, c.feature): c for c in basis.columns if c.shape is Shape.LINEAR}
+    found: dict[Variable, str] = {}
+    for name, modality in encoded.items():
+        for k, feature in leading(modality):
+            column = columns.get((name, feature.name))
+            if column is not None and (median := off_by_a_factor(column, modality.values[:, k])) is not None:
+                found[name, feature.variable] = (
+                    f"{origins[name]}: {feature.variable!r} has a median of {median:.4g}, and the federation "
+                    f"expects about {usual(column):.4g}; convert it to the federation's unit"
+                )
+    return found
+
+
+def outside_ranges(
+    basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield a line for each variable that may be in other units, though its public range cannot prove it."""
+    if basis.has_ranges:
+        as_units = replace(basis, columns=tuple(replace(column, coarse=False) for column in basis.columns))
+        certain = in_other_units(basis, encoded, origins)
+        for variable, line in in_other_units(as_units, encoded, origins).items():
+            if variable not in certain:
+                yield f"{line} if it has another; the public range is coarse, so it is used as it is"
+
+
+def leading(modality: Encoded) -> list[tuple[int, Feature]]:
+    """Return the first feature of each measured variable that is a value of it, with its position."""
+    first: dict[str, tuple[int, Feature]] = {}
+    for k, feature in enumerate(modality.features):
+        if feature.scale is Scale.MEASUREMENT and feature.statistic in LEVELS:
+            first.setdefault(feature.variable, (k, feature))
+    return [*first.values()]
+
+
+def off_by_a_factor(column: Column, values: Floats) -> float | None:
+    """Return the median of a feature's values [n] if it suggests other units than the column's, else None.
+
+    For a public range, it must do so whichever units within the range the founder has.
+    """
+    if column.coarse:
+        centre, scale = float(column.centre), float(column.scale)
+        ends = (decimal(centre - scale / 2), decimal(centre + scale / 2))
+        widest = (replace(column, centre=end, scale=decimal(2 * scale), coarse=False) for end in ends)
+        medians = [off_by_a_factor(one, values) for one in widest]
+        return None if None in medians else medians[0]
+    known, expected = values[~np.isnan(values)], usual(column)
+    if len(known) < FEWEST_VALUES or not expected:
+        return None
+    median = np.median(known, keepdims=True)
+    if 1 / FACTOR < median[0] / expected < FACTOR:
+        return None
+    # below zero there is no room for FAR scales, so a tenth of a centre that is clearly above zero is far too
+    vanishes = column.log_shift is None and abs(expected) > 2 * float(column.scale)
+    vanishes = vanishes and bool(np.abs(known).max() < abs(expected) / 10)
+    return float(median[0]) if vanishes or abs(standardised(column, median)[0]) > FAR else None
+
+
+def usual(column: Column) -> float:
+    """Return a column's centre as a recorded value."""
+    centre = float(column.centre)
+    return centre if column.log_shift is None else float(np.exp(centre)) - float(column.log_shift)
+
+
+def without(encoded: Mapping[str, Encoded], variables: Collection[Variable]) -> dict[str, Encoded]:
+    """Return the encodings with every feature of these variables unknown."""
+    found = dict(encoded)
+    for name in {name for name, _ in variables} & found.keys():
+        gone = np.array([(name, feature.variable) in variables for feature in found[name].features])
+        found[name] = replace(found[name], values=np.where(gone, np.nan, found[name].values))
+    return found
+
+
+def leaks(outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]) -> Iterator[str]:
+    """Yield a line for each variable that, by its value or by being recorded, tells the outcome alone."""
+    chosen = slice(None, None, 1 + len(outcomes.y) // MOST_CHECKED)
+    y, units = outcomes.y[chosen], outcomes.cases.units[chosen]
+    if min(len({*units[y == 0]}), len({*units[y == 1]})) < FEWEST_UNITS:
+        return
+    for name, modality in encoded.items():
+        named = set[str]()
+        for feature, values in zip(modality.features, modality.values[chosen].T, strict=True):
+            if feature.variable not in named and (area := _separation(y, values)) >= NEARLY_PERFECT:
+                named.add(feature.variable)
+                yield (
+                    f"{origins[name]}: {feature.name!r} alone gives the outcome away (AUROC {area:.3f}); if "
+                    f"{feature.variable!r} is not known at prediction time, remove it or correct its ds"
+                )
+
+
+def _separation(y: Floats, values: Floats) -> float:
+    """Return the AUROC of a feature in its better direction, with unknown values at either end."""
+    known = ~np.isnan(values)
+    if not known.any():
+        return 0.5
+    ends = (0.0,) if known.all() else (-np.inf, np.inf)
+    areas = [auroc(y, np.where(known, values, end)) for end in ends]
+    if not known.all() and min(y[known].sum(), (1 - y[known]).sum()) >= FEWEST_UNITS:
+        areas.append(auroc(y[known], values[known]))
+    return 0.5 + max(abs(area - 0.5) for area in areas)

@@ -1,0 +1,148 @@
+"""A member's cases with their outcomes, in shared units: all that it trains and validates on."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Texts, Work
+from ledgerfed.data.modalities.outcomes import Outcomes
+from ledgerfed.data.modalities.same_ids import merged_note, spellings
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.tasks.risk.model.baseline import intercept_terms
+from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, leaks, outside_ranges, without
+from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, notes_of, read_tables
+from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
+from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.one_table import joined_by
+from ledgerfed.tasks.risk.model.row_identity import by_content
+from ledgerfed.tasks.risk.model.site_differences import in_doubtful_units
+from ledgerfed.tasks.risk.model.units import Design, design_of, modality_of_columns
+from ledgerfed.tasks.risk.model.withdrawn_cases import for_training
+
+FOLDS: Final = 5
+_NO_WORK: Final = Work()
+
+
+@dataclass(frozen=True, eq=False)
+class Cohort:
+    """Cases with their `design`, outcome `y` [n], and the share of the horizon that each was `followed`.
+
+    `left_out` are the variables that this member seems to record in other units; they count as missing.
+    `recorded` is then the design with them, in which no case depends on another patient's values.
+    """
+
+    cases: Cases
+    design: Design
+    y: Floats
+    followed: Floats
+    left_out: frozenset[Variable] = frozenset()
+    notes: tuple[str, ...] = ()
+    recorded: Design | None = None
+
+    def __len__(self) -> int:
+        return len(self.y)
+
+    def __getitem__(self, chosen: Flags) -> Cohort:
+        parts = self.cases[chosen], self.design[chosen], self.y[chosen], self.followed[chosen]
+        return Cohort(*parts, self.left_out, self.notes, self.recorded and self.recorded[chosen])
+
+    @property
+    def events(self) -> int:
+        """The number of cases with an event."""
+        return int(self.y.sum())
+
+    @property
+    def known(self) -> Flags:
+        """Which cases had an event, or were followed to the end of the horizon without one."""
+        return np.asarray((self.y == 1) | (self.followed >= 1))
+
+    @cached_property
+    def unit(self) -> npt.NDArray[np.intp]:
+        """The number of each case's patient or machine, from 0."""
+        return np.unique(self.cases.units.astype(str), return_inverse=True)[1]
+
+    @property
+    def units(self) -> int:
+        """The number of patients or machines."""
+        return int(self.unit.max(initial=-1)) + 1
+
+    @cached_property
+    def patients(self) -> Texts:
+        """Each case's patient or machine for the privacy rules: the first spelling of its id, ascending."""
+        first = {unit: group[0] for group in spellings(self.cases.units).values() for unit in group}
+        return np.array([first[unit] for unit in self.cases.units], dtype=object)
+
+    @cached_property
+    def fold(self) -> npt.NDArray[np.intp]:
+        """Each case's fold: a unit's cases stay together, and units with events are spread evenly."""
+        order = np.argsort(np.bincount(self.unit, self.y) == 0, kind="stable")
+        return np.argsort(order)[self.unit] % FOLDS
+
+    def rows(self, basis: RiskBasis, X: Floats | None = None) -> RiskRows:
+        """Return the cases as rows of the likelihood, with other features `X` if they are given."""
+        terms = intercept_terms(basis, self.cases.since_entry, len(self))
+        return RiskRows.of(self.design.X if X is None else X, self.y, self.followed, basis.parts, terms)
+
+    def as_seen_by(self, member: Cohort, basis: RiskBasis) -> Cohort:
+        """Return these cases without the modalities that a member has for none of its own."""
+        has = np.asarray(member.design.present.any(0))
+        if has.all():
+            return self
+        return replace(
+            self, design=Design(self.design.X * has[modality_of_columns(basis)], self.design.present & has)
+        )
+
+    def flipped(self) -> Cohort:
+        """Return the cohort with every outcome reversed, as a Byzantine member would train on it."""
+        return replace(self, y=1 - self.y)
+
+
+def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Cohort:
+    """Read and encode a member's sources; InvalidValueError: one cannot be used."""
+    data = joined_by(basis, data)
+    tables = read_tables(data.modalities, data.id_col, data.time_col)
+    outcomes = labelled(
+        data,
+        tables,
+        basis.outcome,
+        basis.horizon,
+        basis.every,
+        from_entry=bool(basis.knots),
+        encodings=basis.encodings,
+    )
+    tables, outcomes = for_training(tables, outcomes, work.withdrawn())
+    encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
+    origins = {name: table.origin for name, table in tables.items()}
+    if not data.has_ids:
+        outcomes = by_content(outcomes, *encoded.values())
+    found = cohort_of(basis, outcomes, encoded, origins)
+    leaking = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
+    notes = (*outcomes.notes, *notes_of(encoded), *leaking, *found.notes)
+    return replace(found, notes=notes)
+
+
+def cohort_of(
+    basis: RiskBasis, outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
+) -> Cohort:
+    """Return the cohort of one member's encoded cases; `origins` name its tables in notes."""
+    off = in_other_units(basis, encoded, origins)
+    design = design_of(basis, without(encoded, off.keys()), len(outcomes.y))
+    notes = [
+        f"{doubt}; until then it counts as missing here, in predictions and in open updates"
+        for doubt in off.values()
+    ]
+    notes += outside_ranges(basis, encoded, origins)
+    notes += in_doubtful_units(basis, encoded, origins, outcomes.cases.units, off.keys())
+    if merged := merged_note(outcomes.cases.units, "patient or machine"):
+        notes.append(f"{outcomes.origin}: {merged}")
+    recorded = design_of(basis, encoded, len(outcomes.y)) if off else None
+    return Cohort(
+        outcomes.cases, design, outcomes.y, outcomes.followed, frozenset(off), tuple(notes), recorded
+    )

@@ -1,0 +1,148 @@
+"""A member's sources for risk prediction, and how they are read and encoded."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.data.modalities.encode import encode
+from ledgerfed.data.modalities.encoder import Cases, Encoded, ModalityTable, Work
+from ledgerfed.data.modalities.entry import read_entries
+from ledgerfed.data.modalities.event_log import at_risk
+from ledgerfed.data.modalities.outcomes import Outcomes, read_outcomes
+from ledgerfed.data.modalities.read import Data, read_modality
+from ledgerfed.data.modalities.source import Changed
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.tasks.risk.model.event_tables import lists_without_rows, timelines
+
+Tables = Mapping[str, ModalityTable]
+"""A member's modalities by name, as they were read."""
+_HEADER: Final = 4096
+"""A larger file has more than its line of headings."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RiskData:
+    """A table of outcomes, or an event log, and the modalities by name; each a data frame, path or URL.
+
+    It `is_joint` where the outcomes' table also gave a modality (`risk.model.one_table`). Unless it
+    `has_ids`, its units are the numbers of its rows.
+    """
+
+    outcomes: Data
+    modalities: Mapping[str, Data]
+    id_col: str = "unique_id"
+    time_col: str = "ds"
+    is_joint: bool = False
+    has_ids: bool = True
+
+
+def read_tables(
+    modalities: Mapping[str, Data], id_col: str, time_col: str, member_col: str | None = None
+) -> Tables:
+    """Read each modality; InvalidValueError: there is none, or one cannot be read."""
+    if not isinstance(modalities, Mapping) or not modalities:
+        got = "none" if isinstance(modalities, Mapping | None) else f"a {type(modalities).__name__}"
+        raise InvalidValueError(f"a risk needs modalities by name, such as labs=labs.csv; got {got}")
+    return {
+        name: read_modality(name, data, id_col=id_col, time_col=time_col, member_col=member_col)
+        for name, data in modalities.items()
+    }
+
+
+def with_rows(modalities: Mapping[str, Data]) -> Mapping[str, Data]:
+    """Return the modalities without empty tables: a selection of a few cases' rows may well have none."""
+    if not isinstance(modalities, Mapping):
+        return modalities
+    return {name: data for name, data in modalities.items() if has_rows(data)} or modalities
+
+
+def has_rows(data: Data) -> bool:
+    """Return False for an empty frame, and for a CSV file with headings alone."""
+    if isinstance(data, Changed):
+        return has_rows(data.data)
+    if not isinstance(data, str | os.PathLike):
+        return bool(getattr(data, "shape", (1,))[0])
+    path = Path(data).expanduser()
+    is_short = path.suffix.lower() == ".csv" and path.is_file() and path.stat().st_size < _HEADER
+    return not is_short or len(path.read_bytes().strip().splitlines()) != 1
+
+
+def labelled(
+    data: RiskData,
+    tables: Tables,
+    outcome: str,
+    horizon: str,
+    every: str,
+    member_col: str | None = None,
+    *,
+    from_entry: bool = False,
+    encodings: Sequence[Encoding] = (),
+) -> Outcomes:
+    """Return the cases with their outcomes; with a `horizon` they are made from an event log.
+
+    `from_entry` says whether the model's hazard depends on the time since entry; `encodings` say which tables
+    are of events.
+    """
+    columns = {"id_col": data.id_col, "time_col": data.time_col}
+    found = read_outcomes(
+        data.outcomes,
+        outcome=outcome,
+        member_col=member_col,
+        log=bool(horizon),
+        gaps=data.is_joint,
+        **columns,
+    )
+    if not horizon:
+        return found
+    entries = read_entries("outcomes", data.outcomes, timed=found.cases, **columns) if from_entry else None
+    if data.is_joint:  # a row without an outcome is no unit without events
+        tables = theirs(tables, found.cases)
+    return at_risk(
+        found, [*timelines(encodings, tables, found.cases.units).values()], horizon, every, entries
+    )
+
+
+def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work) -> dict[str, Encoded]:
+    """Return the features of each modality that has a table; InvalidValueError: one has no encoder."""
+    require_known(tables, [encoding.name for encoding in encodings])
+    return {e.name: encode(e, tables[e.name], cases, work) for e in encodings if e.name in tables}
+
+
+def encode_asked(
+    encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work, named: Collection[str] = ()
+) -> dict[str, Encoded]:
+    """Return `encode_all` for cases that may be few of the tables' units, and may all lack a modality.
+
+    A list of codes is known without a row of the cases, also an empty one that is only `named`.
+
+    Raises:
+        InvalidValueError: no table has any of the cases' ids.
+    """
+    require_known(tables, [encoding.name for encoding in encodings])
+    own, empty = theirs(tables, cases), lists_without_rows(encodings, tables, named, cases)
+    return encode_all(encodings, {**empty, **own} if own else {**tables, **empty}, cases, work)
+
+
+def theirs(tables: Tables, cases: Cases) -> Tables:
+    """Return the rows of the cases' units, of the tables that have any."""
+    import pandas as pd
+
+    asked = {*cases.units}
+    rows = {name: pd.Series(t.units, dtype=object).isin(asked).to_numpy() for name, t in tables.items()}
+    return {name: table[rows[name]] for name, table in tables.items() if rows[name].any()}
+
+
+def require_known(named: Iterable[str], known: Sequence[str]) -> None:
+    """Raise InvalidValueError if a name is none of the known modalities."""
+    if strangers := [name for name in named if name not in known]:
+        raise InvalidValueError(f"there is no modality {strangers[0]!r}; name one of {', '.join(known)}")
+
+
+def notes_of(encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
+    """Return what reading and encoding have noted."""
+    return tuple(note for modality in encoded.values() for note in modality.notes)

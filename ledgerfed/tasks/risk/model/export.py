@@ -1,0 +1,90 @@
+"""A certified global risk model as a JSON document, for use without ledgerfed (docs/how-to/risk-export.md).
+
+Rules:
+- the document holds all that `risk.model.predict.Predictor` computes a global risk from, and nothing of a
+  member's own; so every member gets the same one for a round;
+- a change that makes the documented script give other risks needs a new VERSION.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, RiskBasis
+from ledgerfed.tasks.risk.model.baseline import middles
+from ledgerfed.tasks.risk.model.likelihood import intercepts
+from ledgerfed.tasks.risk.model.shared_model import in_floats
+
+FORMAT: Final = "ledgerfed-risk-model"
+VERSION: Final = 2
+NOTES: Final = (
+    "This is the federation's global model, not a member's personal model. `ledgerfed predict` blends it "
+    "with the member's own model and base rate, so its risks differ.",
+    "The encoders are not included: the input is their features, such as a laboratory value's last result, "
+    "in the federation's units of measurement. No value is checked for its unit or range.",
+)
+_OWN_BASE_RATES: Final = (
+    "Each member of this federation has its own base rate, which is not included; recalibrate the "
+    "intercepts for your site."
+)
+_NO_PRECISION: Final = (
+    "This fit publishes no information matrix. `precision` is the identity, so that a missing modality "
+    "counts as being at its centre; compute no confidence interval from it."
+)
+_UNFINISHED: Final = "The fit had not converged in this round."
+
+
+def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
+    """Return the document of the model of the round `number`; `basis` has the units of that round."""
+    shared, features = in_floats(model), len(basis.columns)
+    kept, theta = [*range(features), basis.width - 1], shared.theta[features:]
+    changes = theta[basis.intervals - max(1, len(basis.knots)) : -1]
+    has_precision = fit.information is None
+    precision = shared.precision[np.ix_(kept, kept)] if has_precision else np.eye(len(kept))
+    applies = {
+        _NO_PRECISION: not has_precision,
+        _OWN_BASE_RATES: basis.site_intercepts,
+        _UNFINISHED: not fit.converged,
+    }
+    return {
+        "format": FORMAT,
+        "version": VERSION,
+        "round": number,
+        "model": to_hex(model.hash()),
+        "converged": fit.converged,
+        "notes": [*NOTES, *filter(applies.get, applies)],
+        "outcome": basis.outcome,
+        "horizon": basis.horizon or None,
+        "encoders": [encoding.document() for encoding in basis.encodings],
+        "limit": basis.limit or None,
+        "mean_deviation": MEAN_DEVIATION,
+        "columns": [*map(_column, basis.columns, shared.theta[:features].tolist())],
+        "intercepts": np.resize(
+            intercepts(np.r_[theta[: -1 - len(changes)], theta[-1]]), basis.parts
+        ).tolist(),
+        "middles": middles(basis).tolist(),
+        "knots": [knot / KNOTS_A_HORIZON for knot in basis.knots] or [1.0],
+        "baseline": np.cumsum([0.0, *changes]).tolist(),
+        "precision": precision.tolist(),
+        "has_precision": has_precision,
+    }
+
+
+def _column(column: Column, coefficient: float) -> dict[str, Any]:
+    return {
+        "modality": column.modality,
+        "feature": column.feature,
+        "log_shift": None if column.log_shift is None else float(column.log_shift),
+        "centre": float(column.centre),
+        "scale": float(column.scale),
+        "shape": column.shape.value,
+        "coefficient": coefficient,
+    }

@@ -1,0 +1,156 @@
+"""The numbers that a member's cases add to a fit by descent; `consensus.newton.descent` is the exact side.
+
+Rules:
+- a direction is the gradient at the member's own intercepts, in its own standard errors. So neither its
+  event rate nor its size is in it, and with under TRUSTED events it is shortened;
+- every number that follows from the member's events has new noise in each sum, so that the sums with and
+  without a member do not show its events. Only the first fit's total of events is exact;
+- a gradient is clipped to CLIP reaches, and both get noise of NOISE. That is no differential privacy;
+- a modality that a case lacks is filled in from the member's other cases;
+- a vote has three significant bits.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import replace
+from math import frexp, ldexp
+from typing import Final
+
+import numpy as np
+from scipy.special import ndtri
+
+from ledgerfed.consensus.newton import agreement
+from ledgerfed.consensus.newton.descent import HALF_WEIGHT, MOST_CURVATURE, START
+from ledgerfed.consensus.newton.gradient_steps import BITS, MOST_EVENTS, Allowance, cell_levels
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import FitError
+from ledgerfed.node.training.bounded_update import MARGIN
+from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.tasks.risk.model.baseline import nearness
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.imputation import completed_alone
+from ledgerfed.tasks.risk.model.likelihood import RiskRows
+from ledgerfed.tasks.risk.model.newton import site_intercept
+from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.validation import design_effect_in
+
+CLIP: Final = 0.6
+NOISE: Final = 0.35
+DIRECTION_CLIP: Final = 1.2
+"""All three are root mean squares over the features, in reaches, spreads or standard errors."""
+TRUSTED: Final = 10
+
+
+def direction_of(
+    cohort: Cohort, rows: RiskRows, basis: RiskBasis, seed: bytes
+) -> tuple[tuple[int, ...], tuple[int, int]]:
+    """Return a member's numbers in the sum of directions, and its votes; `seed` is secret and new."""
+    rows = _completed(cohort, rows, basis)
+    alone, root = replace(rows, X=rows.X[:, :0]), np.sqrt(len(basis.columns))
+    own = alone.fit(0.0)
+    residuals, weights = (part.sum(1) for part in alone.residuals(alone.log_odds(own)))
+    weight = max(float(weights.sum()), 1e-9)
+    scores = (residuals - weights * residuals.sum() / weight) @ rows.X / np.sqrt(weight)
+    noise = NOISE * _normal(seed, len(scores) + len(own))
+    noisy = scores * _kept(scores, DIRECTION_CLIP * root) + noise[: len(scores)]
+    told = own + noise[len(scores) :] / np.sqrt(max(1.0, weight / len(own)))
+    trust = np.sqrt(min(cohort.events, len(cohort) - cohort.events, TRUSTED) / TRUSTED)
+    direction = trust * noisy * agreement.RADIUS * ONE / (agreement.LENGTH * root)
+    share = 4 * float(alone.residuals(alone.log_odds(told))[1].sum()) / (len(cohort) * basis.parts)
+    values = (
+        *_within(direction, agreement.RADIUS),
+        *_within(told * ONE, START),
+        *_within(np.array([2 * share - 1]) * HALF_WEIGHT, HALF_WEIGHT),
+    )
+    curvature = float(np.linalg.norm(rows.X * np.sqrt(weights / weight)[:, None], 2)) ** 2
+    effect = _design_effect(cohort, rows, np.concatenate([np.zeros(len(scores)), own]))
+    return values, (_vote(curvature, ONE // 16, MOST_CURVATURE), _vote(effect, ONE, MAX_DESIGN_EFFECT))
+
+
+def gradient_of(
+    cohort: Cohort,
+    rows: RiskRows,
+    basis: RiskBasis,
+    *,
+    theta: Floats,
+    share: float,
+    allowed: Allowance,
+    seed: bytes,
+) -> tuple[int, ...]:
+    """Return a member's numbers in a step at `theta`, but for its events; a case counts by the `share`."""
+    features, spread = len(basis.columns), allowed.spread / ONE
+    rows = _completed(cohort, rows, basis)
+    log_odds = rows.log_odds(theta)
+    residuals, weights = rows.residuals(log_odds)
+    # the features are fitted beside a site's own intercept, and the common one without it
+    own = site_intercept(rows, basis, theta, cohort.units)[0]
+    gradient = share * rows.residuals(log_odds + own)[0].sum(1) @ rows.X
+    kept = _kept(gradient, CLIP * allowed.reach(features) / ONE * np.sqrt(features))
+    cells = _cells(rows, basis)
+    observed, information = (share * np.einsum("nk,nkc->c", part, cells) for part in (residuals, weights))
+    noise, whole = NOISE * _normal(seed, features + len(observed)), share * float(weights.sum())
+    middle = ldexp(allowed.middle, -BITS)
+    parts = (
+        kept * gradient + spread * noise[:features],
+        observed + np.sqrt(share * np.maximum(information, 0)) * noise[features:],
+        information,
+        np.array([whole - middle]),
+        np.array([kept * min(whole, 2 * middle) - middle]),
+    )
+    radii = (block.radius for block in allowed.blocks(basis)[:-1])
+    return tuple(
+        x for part, radius in zip(parts, radii, strict=True) for x in _within(np.ldexp(part, BITS), radius)
+    )
+
+
+def events_of(cohort: Cohort, seed: bytes | None = None) -> int:
+    """Return the number that ends a member's update in the last step; with a `seed` it has noise."""
+    noise = 0.0 if seed is None else NOISE * np.sqrt(cohort.events + 1) * _normal(b"events" + seed, 1)[0]
+    return min(cohort.events + round(float(noise)), MOST_EVENTS)
+
+
+def _completed(cohort: Cohort, rows: RiskRows, basis: RiskBasis) -> RiskRows:
+    return replace(rows, X=completed_alone(Design(rows.X, cohort.design.present), basis))
+
+
+def _cells(rows: RiskRows, basis: RiskBasis) -> Floats:
+    """Return the share of each case and interval in each cell, [n, K, cells]."""
+    shape = rows.events.shape
+    of_knots = nearness(rows, basis) if basis.knots else np.ones((*shape, 1))
+    if of_knots.shape[2] == len(cell_levels(basis)):
+        return of_knots
+    return np.dstack([of_knots, np.broadcast_to(np.eye(basis.parts), (*shape, basis.parts))])
+
+
+def _design_effect(cohort: Cohort, rows: RiskRows, theta: Floats) -> float:
+    if cohort.units == len(cohort):
+        return 1.0
+    return design_effect_in(cohort, rows, theta, np.eye(rows.width))
+
+
+def _kept(values: Floats, radius: float) -> float:
+    """Return the factor that clips values to a radius; FitError: one is not finite."""
+    norm = float(np.linalg.norm(values))
+    if not np.isfinite(norm):
+        raise FitError("the cases give numbers that are not finite; check them for extreme values")
+    return 1.0 if norm <= radius else radius / norm
+
+
+def _within(values: Floats, radius: int) -> list[int]:
+    sent: list[int] = (values * _kept(values, MARGIN * radius)).astype(np.int64).tolist()
+    return sent
+
+
+def _normal(seed: bytes, count: int) -> Floats:
+    words = np.frombuffer(hashlib.shake_256(seed).digest(4 * count), "<u4")
+    return np.asarray(ndtri((words + 0.5) / 2**32))
+
+
+def _vote(value: float, least: int, most: int) -> int:
+    mantissa, power = frexp(value)
+    return min(most, max(least, int(ldexp(round(8 * mantissa), power - 3) * ONE)))

@@ -1,0 +1,82 @@
+"""Measures risks on a member's cases; those of an event log are weighted for censoring.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.data.censoring import censoring_weights, concordance
+from ledgerfed.data.gain import Losses, gain_over_units
+from ledgerfed.data.metrics import all_measures
+from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.tasks.risk.model.cohort import Cohort
+
+CENSORED: Final = "censored"
+"""The column that only tables of weighted figures have."""
+WEIGHTED: Final = (
+    "the figures are weighted for censoring (IPCW); `left_out` counts cases at times since entry from which "
+    "too few were followed for a whole horizon"
+)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Measured:
+    """Test cases with their `weights` [n], None if no case ends early; the weights stand for the `used`."""
+
+    cohort: Cohort
+    weights: Floats | None
+    used: Flags
+
+    @classmethod
+    def of(cls, cohort: Cohort, *, weighted: bool = False) -> Measured:
+        """Return the cases, weighted if any ends before the horizon, or if `weighted` asks for it."""
+        if not (weighted or ends_early(cohort)):
+            return cls(cohort, None, np.ones(len(cohort), np.bool_))
+        since_entry = cohort.cases.since_entry
+        if since_entry is None:
+            first = np.full(cohort.units, np.inf)
+            np.minimum.at(first, cohort.unit, cohort.cases.times)
+            since_entry = np.round(cohort.cases.times - first[cohort.unit], 6)
+        return cls(cohort, *censoring_weights(cohort.y, cohort.followed, since_entry))
+
+    @property
+    def known(self) -> Flags:
+        """Which cases have a weight."""
+        return self.used & self.cohort.known
+
+    def measures(self, risk: Floats) -> dict[str, float]:
+        """Return the counts and every measure of the risks [n] by its column's name."""
+        y, known, used = self.cohort.y, self.known, self.used
+        if self.weights is None:
+            return all_measures(y, risk)
+        return all_measures(y[known], risk[known], self.weights[known]) | {
+            "cases": int(used.sum()),
+            "concordance": concordance(y, self.cohort.followed, risk),
+            CENSORED: int((used & ~known).sum()),
+            "left_out": int((~used).sum()),
+        }
+
+    def losses(self, risks: Mapping[str, Floats]) -> Losses:
+        """Return the log losses of several models' risks [n]."""
+        cohort, known = self.cohort, self.known
+        weights = None if self.weights is None else self.weights[known]
+        own = {name: risk[known] for name, risk in risks.items()}
+        return Losses.of_risks(cohort.cases.units[known], cohort.y[known], own, weights)
+
+    def compared(self, risks: Mapping[str, Floats], other: str) -> Iterator[dict[str, Any]]:
+        """Yield a row for each model, with its gain over the `other`."""
+        losses = [self.losses(risks)]
+        for name, risk in risks.items():
+            yield {"model": name, **self.measures(risk), **gain_over_units(losses, name, other).columns()}
+
+
+def ends_early(cohort: Cohort) -> bool:
+    """Return whether a case ends before the horizon, as only those of an event log can."""
+    return bool((cohort.followed < 1).any())

@@ -1,0 +1,84 @@
+"""A member's Newton step: the quadratic approximation of its log likelihood about the base model."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+from scipy.linalg import solve_triangular
+
+from ledgerfed.data.regression import Information
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows
+from ledgerfed.tasks.risk.model.shared_model import JITTER, Step
+
+SITE_VARIANCE: Final = 1.0
+"""Site intercepts have a standard normal prior."""
+FARTHEST: Final = 20.0
+"""Under a ridge, no row asks for a move of more log odds than this. A badly predicted row has next to no
+weight and a huge working response, on which plain Newton steps overshoot. The solution stays the same."""
+BASELINE_PRIOR: Final = 1 / 32
+"""The precision that each member adds about the changes of the baseline hazard. They stay finite where a
+time has no event, and zero where nobody was followed."""
+
+
+def site_intercept(rows: RiskRows, basis: RiskBasis, theta: Floats, units: int) -> tuple[float, float]:
+    """Return a member's own intercept beside `theta`, and its prior variance; 0 and 0 if it has none.
+
+    Without `site_intercepts`, a member still takes one under a ridge if its log odds are off by more than
+    one and by three standard errors. Otherwise its step would be about its event rate alone.
+    """
+    log_odds, variance = rows.log_odds(theta), SITE_VARIANCE
+    if not basis.site_intercepts:
+        found, precision = rows.offset(log_odds, INTERCEPT_RIDGE)
+        variance = max(0.0, found**2 - 1 - 9 / min(precision, units)) if basis.is_penalised else 0.0
+    return (rows.offset(log_odds, 1 / variance)[0], variance) if variance else (0.0, 0.0)
+
+
+def newton_step(
+    rows: RiskRows, basis: RiskBasis, theta: Floats | None, units: int, shown: Floats | None = None
+) -> Step:
+    """Return the step about `theta` of rows from so many units; a site intercept is fitted and eliminated.
+
+    In the first round `theta` is None. The step is then about the member's event rate, with the weight of
+    Jaakkola and Jordan's bound (2000), which cannot overshoot.
+
+    Only the `shown` part of `rows.terms` meets the features in the information. The gradient is whole, so the
+    fit converges to the same model.
+    """
+    about = np.zeros(rows.width) if theta is None else theta.copy()
+    if theta is None and not basis.site_intercepts:
+        about[-1], own, variance = rows.offset(rows.log_odds(about), 1 / SITE_VARIANCE)[0], 0.0, 0.0
+    else:
+        own, variance = site_intercept(rows, basis, about, units)
+    residuals, weights = rows.residuals(rows.log_odds(about) + own)
+    if theta is None:
+        rate = about[-1] + own
+        weights = rows.at_risk * (np.tanh(rate / 2) / (2 * rate) if rate else 0.25)
+    elif basis.is_penalised:
+        weights = np.maximum(weights, np.abs(residuals) / FARTHEST)
+    information, gradient = _information(rows, weights, shown), rows.summed(residuals)
+    ones = information[-1].copy()
+    information += JITTER * np.eye(rows.width) - np.outer(ones, ones) * variance / (1 + variance * ones[-1])
+    moment = information @ about + gradient
+    if basis.knots:
+        between = np.arange(rows.width - basis.intervals, rows.width - 1)
+        information[between, between] += BASELINE_PRIOR
+    return Step(information, moment)
+
+
+def _information(rows: RiskRows, weights: Floats, shown: Floats | None) -> Floats:
+    if shown is None or rows.terms is None:
+        return rows.information(weights)
+    information, features = replace(rows, terms=shown).information(weights), rows.X.shape[1]
+    rest = replace(rows, X=rows.X[:, :0], terms=rows.terms - shown)
+    information[features:, features:] += rest.information(weights)
+    return information
+
+
+def square_root(step: Step, cases: int) -> Information:
+    """Return a step as a payload carries it: R'R is its information and R'z its moment."""
+    lower = np.asarray(np.linalg.cholesky(step.information), np.float64)
+    return Information(cases, 1.0, lower.T, solve_triangular(lower, step.moment, lower=True), 0.0)

@@ -1,0 +1,183 @@
+"""Risk prediction from one table that has the outcomes and the attributes together.
+
+The attributes are a modality with the encoder "columns". It needs no table of its own: in training it is read
+from the table of outcomes, and in a prediction from that of the cases.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from ledgerfed.data.modalities.columns import OwnColumns, chosen_columns, unusable, without_columns
+from ledgerfed.data.modalities.encoder import ModalityTable
+from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.patient_table import PatientTable, Roles, open_patients
+from ledgerfed.data.modalities.source import Data, Source
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.tasks.risk.model.data import RiskData
+
+ATTRIBUTES: Final = "attributes"
+Names = str | Sequence[str] | None
+Encoders = Mapping[str, Mapping[str, Any]]
+
+
+def own_columns(
+    modalities: object, predictors: Names = None, ignore: Names = None, categories: Names = None
+) -> dict[str, dict[str, Any]]:
+    """Return the encoder settings of the attributes in a table of outcomes, by their modality's name.
+
+    There are none if the model has other `modalities`, and no column is named.
+    Raises:
+        InvalidValueError: one of the modalities has the name of the attributes.
+    """
+    given = {"variables": predictors, "ignore": ignore, "categories": categories}
+    named = {
+        key: names if isinstance(names, str) else [*names]
+        for key, names in given.items()
+        if names is not None
+    }
+    named = {key: names for key, names in named.items() if names}
+    if modalities is not None and not isinstance(modalities, Mapping):
+        return {}  # `read_tables` says what is wrong
+    if modalities and not named:
+        return {}
+    if modalities and ATTRIBUTES in modalities:
+        raise InvalidValueError(
+            f"the columns of the table of outcomes are the modality {ATTRIBUTES!r}; give your other table "
+            "another name"
+        )
+    return {ATTRIBUTES: {"encoder": OwnColumns.name, **named}}
+
+
+def with_own_columns(encoders: Encoders, own: Encoders) -> Encoders:
+    """Return the settings by modality, with those of `own_columns` added."""
+    return {**encoders, **{name: {**encoders.get(name, {}), **chosen} for name, chosen in own.items()}}
+
+
+def chosen_modality(encoders: Encoders) -> str | None:
+    """Return the modality that a founder's settings take from the table of outcomes, if any."""
+    return next((name for name, own in encoders.items() if own.get("encoder") == OwnColumns.name), None)
+
+
+def own_encoding(encodings: Iterable[Encoding]) -> Encoding | None:
+    """Return the encoding of the attributes that stand in the table of outcomes, if a model has such."""
+    return next((encoding for encoding in encodings if encoding.encoder == OwnColumns.name), None)
+
+
+def joined(data: RiskData, name: str | None, roles: Roles) -> RiskData:
+    """Return the data with the modality `name` taken from the outcomes, unless it has a table of its own.
+
+    Raises:
+        NotFoundError: a column is missing, or the ids by which further modalities are joined.
+        InvalidValueError: it is no table.
+    """
+    if name is None or name in data.modalities:
+        return data
+    table = open_patients("outcomes", data.outcomes, roles).for_training()
+    if not data.modalities:
+        table = table.with_ids_by_member()
+    elif not table.has_ids or table.source.find(roles.id_col) is None:
+        raise InvalidValueError(
+            f"{table.source.origin} has no column {roles.id_col!r}, and further modalities are joined by it; "
+            "name the column of ids with --series, or `id_col` in Python"
+        )
+    modalities = {name: (attributes := table.attributes()), **data.modalities}
+    if not {*attributes.frame.columns} - {table.id_col, attributes.find(data.time_col)}:
+        raise InvalidValueError(
+            f"{table.source.origin} has no attributes beside its outcomes, and a risk model needs a "
+            "modality; add columns to it, or a table such as --modality labs=labs.csv"
+        )
+    return RiskData(table.source, modalities, table.id_col, data.time_col, True, table.has_ids)
+
+
+def roles_of(data: RiskData, outcome: str, horizon: object, member_col: str | None = None) -> Roles:
+    """Return the columns of a table of outcomes that are no attributes."""
+    return Roles(outcome, data.id_col, data.time_col, member_col, survival=bool(horizon))
+
+
+def joined_by(basis: RiskBasis, data: RiskData, member_col: str | None = None) -> RiskData:
+    """Return `joined` for a federation that exists."""
+    own, roles = own_encoding(basis.encodings), roles_of(data, basis.outcome, basis.horizon, member_col)
+    if own is None or own.name in data.modalities:
+        return data
+    if data.modalities and not has_predictors(own, open_patients("outcomes", data.outcomes, roles).source):
+        return data  # the member lacks this modality
+    return joined(data, own.name, roles)
+
+
+def with_ids(basis: RiskBasis, data: RiskData) -> Data:
+    """Return the table of outcomes; if it has the attributes too, with ids or row numbers under `id_col`."""
+    if own_encoding(basis.encodings) is None:
+        return data.outcomes
+    roles = roles_of(data, basis.outcome, basis.horizon)
+    return _with_usual_id(open_patients("outcomes", data.outcomes, roles)).source
+
+
+def for_test(basis: RiskBasis, data: RiskData, member_col: str) -> RiskData:
+    """Return the data of test cases; their attributes are those in their table of outcomes, if it has any."""
+    own, roles = own_encoding(basis.encodings), roles_of(data, basis.outcome, basis.horizon, member_col)
+    if own is None:
+        return data
+    cases, modalities = as_asked(basis, data.outcomes, data.modalities, roles)
+    table = _with_usual_id(open_patients("outcomes", data.outcomes, roles))
+    if cases is not None and has_predictors(own, table.source) and modalities.keys() == {own.name}:
+        table = table.with_ids_by_member()
+    return replace(data, outcomes=table.source, modalities=modalities, is_joint=True, has_ids=table.has_ids)
+
+
+def predictors_of(
+    table: ModalityTable, chosen: Mapping[str, Any]
+) -> tuple[ModalityTable, dict[str, Any], list[str]]:
+    """Return the founder's table without what is ignored or no predictor, its settings, and notes."""
+    table, settings = chosen_columns(table, chosen)
+    notes = unusable(table, settings)
+    return without_columns(table, [*notes]), settings, [*notes.values()]
+
+
+def as_asked(
+    basis: RiskBasis, cases: Data | None, modalities: Mapping[str, Data], roles: Roles
+) -> tuple[Data | None, Mapping[str, Data]]:
+    """Return the cases and modalities of a prediction; cases that have attributes are predicted by these.
+
+    Raises:
+        InvalidValueError: the cases have neither attributes nor ids.
+    """
+    own = own_encoding(basis.encodings)
+    if own is None or not isinstance(modalities, Mapping):
+        return cases, modalities
+    if cases is not None:
+        table = _with_usual_id(open_patients("cases", cases, roles))
+        if has_predictors(own, table.source):
+            table = table if modalities.keys() - {own.name} else table.with_ids_by_member()
+            return table.cases(), {**modalities, own.name: _attributes(table)}
+        if not table.has_ids:
+            raise InvalidValueError(
+                f"{table.source.origin} has neither ids nor any of the predictors "
+                f"{listed(own.settings['variables'])}; name the columns as the federation does"
+            )
+        cases = table.source
+    if own.name not in modalities:
+        return cases, modalities
+    table = _with_usual_id(open_patients(own.name, modalities[own.name], roles))
+    return cases, {**modalities, own.name: _attributes(table)}
+
+
+def has_predictors(own: Encoding, source: Source) -> bool:
+    """Return whether a table has any of the attributes of a model."""
+    return any(map(source.find, own.settings["variables"]))
+
+
+def _attributes(table: PatientTable) -> Source:
+    return replace(table.attributes(), notes=table.source.notes)
+
+
+def _with_usual_id(table: PatientTable) -> PatientTable:
+    """Return the table with its ids under the heading by which all tables of a prediction are read."""
+    frame = table.source.frame.rename(columns={table.id_col: table.roles.id_col})
+    return replace(table, source=replace(table.source, frame=frame), id_col=table.roles.id_col)

@@ -1,0 +1,260 @@
+"""Predicts risks with their confidence intervals, each modality's contribution, and the main reasons."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from ledgerfed.audit.results.odds_ratios import normal_quantile
+from ledgerfed.data.metrics import expit
+from ledgerfed.data.modalities.encoder import Cases, Encoded, Work
+from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.outcomes import latest_cases, read_cases
+from ledgerfed.data.modalities.patient_table import Roles
+from ledgerfed.data.modalities.read import Data
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import NotFoundError
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.tasks.risk.model.baseline import intercept_terms
+from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, without
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.data import Tables, encode_asked, notes_of, read_tables, with_rows
+from ledgerfed.tasks.risk.model.doubtful_values import checked_values
+from ledgerfed.tasks.risk.model.imputation import completed, patterns
+from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
+from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.one_table import as_asked
+from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees
+from ledgerfed.tasks.risk.model.personal import blend
+from ledgerfed.tasks.risk.model.reasons import reasons
+from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
+from ledgerfed.tasks.risk.model.since_entry import OwnLog, shown_since_entry, with_entry
+from ledgerfed.tasks.risk.model.units import Design, design_of, modality_of_columns
+from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+MANY_CASES: Final = 10
+"""A few cases may all lack a modality; where so many do, ids are more likely written differently."""
+NO_RISK_INTERVALS: Final = (
+    "the risks have no confidence intervals: this fit publishes no information matrix, and a member needs "
+    f"{FEWEST_CASES} cases with outcomes of its own to estimate it"
+)
+_NO_WORK: Final = Work()
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Predictions:
+    """A row for each case, and notes on what of the input was not used."""
+
+    frame: pd.DataFrame
+    notes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Predictor:
+    """The global model, or a member's blend of it with its own (`risk.model.personal`).
+
+    The log odds are those of `shared_part` [d] on features that the global model has completed, plus those
+    of `own_part` [d] on the features as they are. `covariance` [d, d] is that of their sum; it is None if
+    the model has no precision, and the member too few cases to estimate it.
+    """
+
+    basis: RiskBasis
+    shared: SharedModel
+    shared_part: Floats
+    own_part: Floats
+    covariance: Floats | None
+    left_out: frozenset[Variable] = frozenset()
+
+    @classmethod
+    def of(
+        cls,
+        basis: RiskBasis,
+        model: GlobalModel,
+        fit: Fit,
+        own: Cohort | None = None,
+        weight: float = 0.0,
+        local: LocalFit | None = None,
+    ) -> Predictor:
+        """Return the predictor of a member with its `own` cases, which had this `weight` in the model.
+
+        `local` is the member's own model, if it is fitted already.
+        """
+        effect, has_precision = fit.design_effect / ONE, fit.information is None
+        if own is None or not len(own):
+            shared = in_floats(model)
+            certified = effect * shared.covariance if has_precision else None
+            return cls(basis, shared, shared.theta, np.zeros(basis.width), certified)
+        shared = as_member_sees(basis, model, fit, own)
+        local, rows = local or fit_alone(own, basis), own.rows(basis)
+        mixed = blend(own, basis, shared, local, weight, effect)
+        share = mixed.share
+        theta, covariance = shared.theta.copy(), (1 - share**2) * effect * shared.covariance
+        theta[-1] += mixed.offset
+        covariance[-1, -1] += (1 - share) ** 2 * mixed.variance
+        precision = rows.information(rows.residuals(rows.log_odds(local.theta))[1])
+        covariance += share**2 * effect * np.linalg.inv(precision + np.diag(rows.penalty(local.ridge)))
+        has_intervals = has_precision or len(own) >= FEWEST_CASES
+        return cls(
+            basis=basis,
+            shared=shared,
+            shared_part=(1 - share) * theta,
+            own_part=share * local.theta,
+            covariance=covariance if has_intervals else None,
+            left_out=own.left_out,
+        )
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """What a user must know of every prediction."""
+        return (NO_RISK_INTERVALS,) if self.covariance is None else ()
+
+    def predict(
+        self,
+        cases: Data | None,
+        modalities: Mapping[str, Data],
+        level: float = 95,
+        work: Work = _NO_WORK,
+        id_col: str = "unique_id",
+        time_col: str = "ds",
+        log: OwnLog | None = None,
+    ) -> Predictions:
+        """Return `columns` beside the cases' ids and times; without `cases`, of each unit at its newest time.
+
+        Raises:
+            InvalidValueError: a table cannot be used, or the level is no percentage.
+        """
+        normal_quantile(level)
+        roles = Roles(self.basis.outcome, id_col, time_col, survival=bool(self.basis.horizon))
+        cases, modalities = as_asked(self.basis, cases, modalities, roles)
+        tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
+        tables, found, frame, left_out = for_prediction(tables, found, frame, work.withdrawn())
+        encoded = encode_asked(self.basis.encodings, tables, found, work, modalities.keys())
+        found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
+        columns = self.columns(encoded, len(found), level, found.since_entry)
+        notes = (*doubts(self.basis, tables, encoded), *assumed, *left_out, *self.notes)
+        return Predictions(frame.assign(**columns), notes)
+
+    def columns(
+        self, encoded: Mapping[str, Encoded], cases: int, level: float, since_entry: Floats | None = None
+    ) -> dict[str, Any]:
+        """Return the columns of so many cases by name: risk, its interval, contributions, reasons, doubts.
+
+        `baseline` and the contributions are log odds, and sum to those of the risk; with a horizon, to those
+        of the hazard in its first interval. A modality that a case lacks contributes 0. `doubts` names the
+        values that are far from the model's range, and what was done with them; `clipped` names the others
+        that were cut. `since_entry` [n] is in horizons; without it, all cases are at entry.
+        """
+        checked = checked_values(self.basis, encoded, cases, self.left_out)
+        basis, encoded = self.basis, without(encoded, self.left_out)
+        design = design_of(basis, encoded, cases)
+        terms, baseline = self._terms(design)
+        of_time = intercept_terms(basis, since_entry, cases)
+        log_odds = self._log_odds(terms, baseline, of_time)
+        X = completed(design, basis, self.shared.cross_products)
+        if of_time is None:
+            X = np.c_[X, np.full((cases, basis.intervals - 1), 1 / basis.intervals), np.ones(cases)]
+        else:  # an interval counts by its hazard, since one without events has very uncertain log odds
+            hazards = expit(log_odds) + np.finfo(float).tiny
+            X = np.c_[X, np.einsum("nk,nkq->nq", hazards / hazards.sum(1)[:, None], of_time)]
+            baseline = log_odds[:, 0] - terms.sum(1)
+        lower, upper = self._interval(X, log_odds, level)
+        owner = modality_of_columns(basis)
+        return {
+            "risk": risk_of(log_odds),
+            f"risk-lo-{level:g}": lower,
+            f"risk-hi-{level:g}": upper,
+            "baseline": baseline,
+            **{
+                f"contribution-{name}": terms[:, owner == m].sum(1) for m, name in enumerate(basis.modalities)
+            },
+            "reasons": reasons(basis, encoded, design, terms),
+            **checked,
+            **shown_since_entry(basis, since_entry, cases),
+        }
+
+    def risk(self, design: Design, since_entry: Floats | None = None) -> Floats:
+        """Return the risks [n] alone."""
+        of_time = intercept_terms(self.basis, since_entry, len(design.X))
+        return risk_of(self._log_odds(*self._terms(design), of_time))
+
+    def _interval(self, X: Floats, log_odds: Floats, level: float) -> tuple[Floats, Floats]:
+        """Return the risks' bounds [n] for the terms X [n, d] of their log odds; NaN without a covariance."""
+        width = normal_quantile(level)
+        if self.covariance is None:
+            return np.full(len(X), np.nan), np.full(len(X), np.nan)
+        half = width * np.sqrt(np.maximum(np.sum(X @ self.covariance * X, 1), 0))[:, None]
+        return risk_of(log_odds - half), risk_of(log_odds + half)
+
+    def _log_odds(self, terms: Floats, baseline: Floats, of_time: Floats | None) -> Floats:
+        theta = (self.shared_part + self.own_part)[-self.basis.intervals :]
+        return np.asarray((terms.sum(1) + baseline)[:, None] + intercepts(theta, of_time) - theta[-1])
+
+    def _terms(self, design: Design) -> tuple[Floats, Floats]:
+        """Return each column's part of the log odds [n, p], and the rest [n].
+
+        The part of a modality that is filled in goes to the columns that it is filled in from.
+        """
+        features, theta = len(self.basis.columns), self.shared_part + self.own_part
+        terms, baseline = design.X * theta[:features], np.full(len(design.X), theta[-1])
+        for pattern in patterns(design, self.basis, self.shared.cross_products):
+            filled, known = (
+                self.shared_part[:features][pattern.missing],
+                np.ix_(pattern.cases, ~pattern.missing),
+            )
+            terms[known] += design.X[known] * (pattern.slopes @ filled)
+            baseline[pattern.cases] += pattern.intercepts @ filled
+        return terms, baseline
+
+
+def require_round(number: int, rounds: Collection[int]) -> None:
+    """Raise NotFoundError unless `number` is one of the `rounds` that have a certified model."""
+    if number not in rounds:
+        known = f"the first is of round {min(rounds)} and the last of round {max(rounds)}" if rounds else ""
+        raise NotFoundError(
+            f"round {number!r} has no certified risk model here; {known or 'wait for the first model'}"
+        )
+
+
+def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
+    """Return predictions with the `round` and the hash of the `model` that they come from in every row.
+
+    Where the cases have a column of such a name, it stays, and the new one begins with "ledgerfed-".
+    """
+    source = {"round": number, "model": model}
+    return frame.assign(**{f"ledgerfed-{k}" if k in frame else k: value for k, value in source.items()})
+
+
+def asked_cases(
+    cases: Data | None, modalities: Mapping[str, Data], id_col: str, time_col: str
+) -> tuple[Tables, Cases, pd.DataFrame]:
+    """Return the tables, the cases, and their ids and times as given; by default each unit at its newest."""
+    tables = read_tables(with_rows(modalities), id_col, time_col)
+    if cases is None:
+        return tables, *latest_cases(tables.values(), id_col=id_col, time_col=time_col)
+    found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
+    return tables, found, frame
+
+
+def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
+    """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
+    origins = {name: table.origin for name, table in tables.items()}
+    notes = [*notes_of(encoded), *in_other_units(basis, encoded, origins).values()]
+    has_data = np.any([modality.present for modality in encoded.values()], 0)
+    notes += [
+        f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all are predicted "
+        "without it; if they have it, write the ids alike in both tables"
+        for name, table in tables.items()
+        if name not in encoded and len(has_data) >= MANY_CASES
+    ]
+    if empty := int(np.sum(~has_data)):
+        notes.append(f"there are no data of {counted(empty, 'case')} by their time; check their ids and ds")
+    return tuple(notes)

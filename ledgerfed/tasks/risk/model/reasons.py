@@ -1,0 +1,59 @@
+"""Names the variables that raise a case's risk most, with their values."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.tasks.risk.model.checks import Variable
+from ledgerfed.tasks.risk.model.units import Design
+
+SHOWN: Final = 3
+LEAST: Final = 0.05
+"""A variable is a reason if it adds at least so much to the log odds."""
+
+
+def reasons(basis: RiskBasis, encoded: Mapping[str, Encoded], design: Design, terms: Floats) -> list[str]:
+    """Return a text for each case, such as "GCS.last 4 (+0.81); Age 88 (+0.52)"; `terms` are [n, columns].
+
+    A variable's columns are summed, and its feature with the largest part is shown. The coordinates of an
+    embedding count as one variable.
+    """
+    places = {(name, f.name): (f, k) for name, found in encoded.items() for k, f in enumerate(found.features)}
+    by_variable: dict[Variable, list[int]] = defaultdict(list)
+    for j, column in enumerate(basis.columns):
+        if (place := places.get((column.modality, column.feature))) is not None:
+            by_variable[
+                column.modality, "" if place[0].scale is Scale.EMBEDDING else place[0].variable
+            ].append(j)
+    groups = [np.array(columns) for columns in by_variable.values()]
+    sums = np.array([terms[:, columns].sum(1) for columns in groups]).reshape(len(groups), len(terms))
+    largest = [columns[terms[:, columns].argmax(1)] for columns in groups]
+
+    def reason(case: int, group: int) -> str:
+        column = basis.columns[largest[group][case]]
+        feature, k = places[column.modality, column.feature]
+        said = _in_words(column.modality, feature, encoded[column.modality].values[case, k])
+        return f"{said} ({sums[group, case]:+.2f})"
+
+    order, has_data = np.argsort(-sums, 0)[:SHOWN].T, np.asarray(design.present.any(1))
+    return [
+        "; ".join(reason(case, g) for g in top if sums[g, case] >= LEAST) if has_data[case] else "no data"
+        for case, top in enumerate(order)
+    ]
+
+
+def _in_words(modality: str, feature: Feature, value: float) -> str:
+    if feature.scale is Scale.EMBEDDING:
+        return modality
+    if feature.scale is Scale.FLAG:
+        return feature.name if value else f"not {feature.name}"
+    if feature.statistic == "count":
+        return f"{feature.variable} measured {np.expm1(value):.0f} times"
+    return f"{feature.name} {value:.4g}"

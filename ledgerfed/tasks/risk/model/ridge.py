@@ -1,0 +1,127 @@
+"""Chooses the ridge penalties from the members' published steps, so that it needs nobody's rows.
+
+Groups of columns differ as their marginal likelihood suggests (MacKay 1992), shrunk towards each other. The
+common factor, and whether the sizes of deviations enter at all, is what predicts held-out members best.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from math import sqrt
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.audit.results.odds_ratios import SWITCHED_OFF
+from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape
+from ledgerfed.tasks.risk.model.shared_model import Step, along, penalty_matrix, solved, total
+
+LEAST: Final = 0.1
+MOST: Final = 1e5
+FOLDS: Final = 10
+ALIKE: Final = 2.0
+"""A group's penalty is pulled towards the common one with the weight of so many coefficients."""
+WORTH: Final = 1.0
+"""The held-out log likelihood that deviations, or other penalties than the last, must gain; times the design
+effect."""
+SMALL: Final = 0.4
+"""A move of the log odds up to which a quadratic describes the log likelihood well."""
+CALIBRATION: Final = 3.0
+"""Miscalibration counts so many times more: the held-out loss is flat near its best, the slope is not."""
+STRIDE: Final = 1.5
+TUNED: Final = 9
+REACH: Final = 4.0
+"""After n rounds, the logarithm of the penalties moves by at most REACH / n."""
+
+
+def first_ridge(basis: RiskBasis) -> Floats:
+    """Return the penalties [groups] before anything is known: the founder's, or a prior variance of 4 / d."""
+    return np.full(basis.groups, basis.width / 4 if basis.ridge == AUTO else float(basis.ridge))
+
+
+def choose_ridge(
+    steps: Sequence[Step], basis: RiskBasis, before: Floats, design_effect: float, rounds: int
+) -> Floats:
+    """Return the penalties [groups] for the next round; those `before`, unless others are clearly better.
+
+    The more `rounds` the fit has had, the less they move, and from TUNED on they stay: then it converges.
+    """
+    if basis.ridge != AUTO or len(steps) < 2 or rounds >= TUNED:
+        return before
+    folds = [total(steps[k::FOLDS]) for k in range(min(FOLDS, len(steps)))]
+    whole = total(folds)
+
+    def held_out(ridge: Floats) -> float:
+        penalised = whole.information + penalty_matrix(basis, ridge)
+        theta = solved(penalised, whole.moment)
+        others = [solved(penalised - f.information, whole.moment - f.moment) for f in folds]
+        loss = sum(_loss(fold, theta, without) for fold, without in zip(folds, others, strict=True))
+        return loss + CALIBRATION * _miscalibration(folds, others, basis.intervals)
+
+    bent = np.zeros(basis.groups, np.bool_)
+    bent[[column.group for column in basis.columns if column.shape is Shape.DEVIATION]] = True
+    loss, ridge = _best_factor(held_out, _by_evidence(whole, basis, ~bent, design_effect))
+    if bent.any():
+        with_bent, other = _best_factor(
+            held_out, _by_evidence(whole, basis, np.ones_like(bent), design_effect)
+        )
+        if with_bent < loss - WORTH * design_effect:
+            loss, ridge = with_bent, other
+    if loss >= held_out(before) - WORTH * design_effect:
+        return before
+    # The steps are valid near their base model only, so the penalties go half the way.
+    way, reach = (
+        np.log(ridge / before)[np.maximum(ridge, before) < SWITCHED_OFF].mean(),
+        REACH / max(1, rounds),
+    )
+    return _times(ridge, float(np.exp(np.clip(way / 2, -reach, reach) - way)))
+
+
+def _loss(fold: Step, theta: Floats, without: Floats) -> float:
+    """Return the loss of a fold under the model that was fitted `without` it; `theta` was fitted with it.
+
+    A quadratic understates what a large move of the log odds costs. Uncorrected, the ridge of nearly
+    separable rows falls from round to round.
+    """
+    move, diagonal = without - theta, np.diag(fold.information)
+    size = sqrt(max(move @ fold.information @ move, 0) / max(diagonal[-1], diagonal.mean()))
+    return fold.loss(without) + max(0.0, size - SMALL) * abs(fold.loss(without) - fold.loss(theta))
+
+
+def _miscalibration(folds: Sequence[Step], models: Sequence[Floats], intervals: int) -> float:
+    """Return the held-out log likelihood that one common calibration slope would gain."""
+    parts = [along(fold, theta, intervals) for fold, theta in zip(folds, models, strict=True)]
+    precision = sum(precision for _, precision in parts)
+    return sum((slope - 1) * weight for slope, weight in parts) ** 2 / (2 * precision) if precision else 0.0
+
+
+def _by_evidence(whole: Step, basis: RiskBasis, used: Flags, design_effect: float) -> Floats:
+    """Return the penalties after some steps of MacKay's iteration, for the groups that are `used`."""
+    group, features = np.array([column.group for column in basis.columns]), len(basis.columns)
+    ridge = np.where(used, first_ridge(basis), SWITCHED_OFF)
+    for _ in range(6):
+        covariance = np.linalg.inv(whole.information + penalty_matrix(basis, ridge))
+        fitted = np.bincount(group, 1 - ridge[group] * np.diag(covariance)[:features]) * design_effect
+        size = np.bincount(group, (covariance @ whole.moment)[:features] ** 2)
+        common = np.clip(fitted[used].sum() / max(size[used].sum(), 1e-12), LEAST, MOST)
+        prior = ALIKE * design_effect
+        ridge = np.where(used, np.clip((fitted + prior) / (size + prior / common), LEAST, MOST), SWITCHED_OFF)
+    return ridge
+
+
+def _best_factor(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
+    """Return the least held-out loss that a common factor on the penalties reaches, and those penalties."""
+    best = held_out(ridge)
+    for factor in (STRIDE, 1 / STRIDE):
+        before = best
+        while (loss := held_out(tried := _times(ridge, factor))) < best - 0.01:
+            best, ridge = loss, tried
+        if best < before:
+            break
+    return best, ridge
+
+
+def _times(ridge: Floats, factor: float) -> Floats:
+    return np.where(ridge < SWITCHED_OFF, np.clip(factor * ridge, LEAST, MOST), SWITCHED_OFF)

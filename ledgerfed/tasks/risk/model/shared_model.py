@@ -1,0 +1,55 @@
+"""A certified risk model, and members' Newton steps, in floats."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
+
+import numpy as np
+
+from ledgerfed.audit.results.newton_steps import JITTER, Step, along, penalty_matrix
+from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.data.regression import model_to_precision, model_to_theta
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.model import GlobalModel
+
+__all__ = ["JITTER", "SharedModel", "Step", "along", "in_floats", "penalty_matrix", "solved", "total"]
+
+
+@dataclass(frozen=True, eq=False)
+class SharedModel:
+    """Coefficients [d] with their precision [d, d], which includes the ridge."""
+
+    theta: Floats
+    precision: Floats
+
+    @cached_property
+    def covariance(self) -> Floats:
+        """The inverse of the precision, [d, d]."""
+        return np.asarray(np.linalg.inv(self.precision))
+
+    @property
+    def cross_products(self) -> Floats:
+        """What a missing modality is filled in from (`risk.model.imputation`), [d, d]."""
+        return self.precision
+
+    def covariance_with(self, _chosen: Flags, _weight: float, /) -> Floats:
+        """Return the covariance [d, d] for taking some of a member's cases out; a certified one has them."""
+        return self.covariance
+
+
+def solved(matrix: Floats, right: Floats) -> Floats:
+    """Return the solution of a linear system."""
+    return np.asarray(np.linalg.solve(matrix, right), np.float64)
+
+
+def total(steps: Sequence[Step]) -> Step:
+    """Return the sum of at least one step."""
+    return Step(np.sum([s.information for s in steps], 0), np.sum([s.moment for s in steps], 0))
+
+
+@lru_cache(maxsize=2)
+def in_floats(model: GlobalModel) -> SharedModel:
+    """Return a certified model in floats; cached, since every member of a simulation asks."""
+    return SharedModel(model_to_theta(model), model_to_precision(model))

@@ -1,0 +1,133 @@
+"""The risk task on a member's side: its Newton step, and its scores of the others'."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
+from statistics import median_low
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.consensus import PastUpdate, RoundInput
+from ledgerfed.data.regression import family_tag, quantise
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.training.task import RoundStart
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.newton import NewtonUpdate, Summary
+from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, Update
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
+from ledgerfed.tasks.risk.model.baseline import shown_terms
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.column_marks import column_marks
+from ledgerfed.tasks.risk.model.disclosure import shortage
+from ledgerfed.tasks.risk.model.imputation import completed
+from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.masking import masked
+from ledgerfed.tasks.risk.model.newton import newton_step, square_root
+from ledgerfed.tasks.risk.model.personal import blend
+from ledgerfed.tasks.risk.model.ridge import choose_ridge, first_ridge
+from ledgerfed.tasks.risk.model.shared_model import Step, in_floats
+from ledgerfed.tasks.risk.model.trust import score_steps
+from ledgerfed.tasks.risk.model.units import Design
+from ledgerfed.tasks.risk.model.validation import design_effect, validation
+
+FAMILY: Final = "logistic"
+MANY_CASES: Final = 10_000
+"""From so many cases on, the rounding of 12-bit mantissas would no longer vanish beside a standard error."""
+MOST_ROUNDS: Final = 30
+"""After so many rounds on the same cases, a fit that has not converged is left as it is."""
+
+
+@dataclass(frozen=True, eq=False)
+class RiskTask:
+    """A member's cohort as a `training.task.Task`; without one it only scores.
+
+    A simulated Byzantine member has `is_honest` false, and sends its step whatever the gates will say.
+    """
+
+    cohort: Cohort | None
+    basis: RiskBasis
+    is_honest: bool = True
+
+    def update(self, start: RoundStart) -> Update:
+        """Return the Newton step about the base model; InvalidValueError: it would disclose too few cases."""
+        cohort, basis = self._sendable(), self.basis
+        shared, limit = in_floats(start.base), basis.limit or np.inf
+        rows = cohort.rows(basis, np.clip(completed(self._masked, basis, shared.precision), -limit, limit))
+        effect, checked = ONE, None
+        if start.base.contributors:
+            effect = design_effect(cohort, rows, shared)
+            mixed = blend(cohort, basis, shared, self.local, weight_in(start.last, start.index), effect / ONE)
+            checked = validation(cohort, basis, mixed.held_out, self.local)
+        about = shared.theta if start.base.contributors else None
+        step = newton_step(rows, basis, about, cohort.units, shown_terms(rows, cohort.unit, basis))
+        information = quantise(
+            square_root(step, len(cohort)),
+            schema=start.config.schema,
+            base_model=start.base.hash(),
+            family=family_tag(FAMILY),
+            bits=BITS_MIN if basis.is_penalised and len(cohort) < MANY_CASES else BITS_MAX,
+        )
+        absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
+        cap = start.config.gates.sample_cap / ONE if rules_of(start.config).counts_large_sites else np.inf
+        vote = _ridge_vote(basis, start.history, start.last, start.round - start.fit_began, cap)
+        marks = self._marks if rules_of(start.config).marks_columns else None
+        summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked, marks)
+        return NewtonUpdate.of(information, summary)
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+        """Return the scores of `risk.model.trust`; a validator's score of its own update never counts."""
+        del index
+        return score_steps(given, held)
+
+    @cached_property
+    def local(self) -> LocalFit:
+        """The member's own model."""
+        return fit_alone(self._sendable(), self.basis)
+
+    @cached_property
+    def _masked(self) -> Design:
+        return masked(self._sendable().design, self.basis)
+
+    @cached_property
+    def _marks(self) -> tuple[int, ...]:
+        return column_marks(
+            self._masked, self._sendable().rows(self.basis), self.basis, self.basis.min_events
+        )
+
+    def _sendable(self) -> Cohort:
+        if self.cohort is None:
+            raise InvalidValueError("this member has no cases that it may send")
+        if short := shortage(self.cohort, self.basis):
+            raise InvalidValueError(short)
+        return self.cohort
+
+
+def weight_in(manifest: Manifest | None, index: int) -> float:
+    """Return the weight that a member's update had in a round's model, from 0 to 1."""
+    return manifest.verdicts[index].weight / ONE if manifest and index < len(manifest.verdicts) else 0.0
+
+
+@lru_cache(maxsize=1)
+def _ridge_vote(
+    basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifest | None, rounds: int, cap: float
+) -> tuple[int, ...]:
+    """Return the penalties that the last round's steps suggest, Q16; cached, as all members ask alike.
+
+    No step counts more than `cap` times the median number of cases: the scores bound how far a large member
+    moves the model under given penalties, and not how far it would move these.
+    """
+    if last is None or last.fit is None:
+        ridge = first_ridge(basis)
+    else:
+        weighed = ((past.update, weight_in(last, past.index)) for past in history if past.round == last.round)
+        sent = [(update, weight) for update, weight in weighed if weight and isinstance(update, Update)]
+        most = cap * median_low([update.n_samples for update, _ in sent] or [1])
+        steps = [Step.of(update, min(weight, most / update.n_samples)) for update, weight in sent]
+        ridge = choose_ridge(
+            steps, basis, np.array(last.fit.ridge) / ONE, last.fit.design_effect / ONE, rounds
+        )
+    return tuple(round(ONE * penalty) for penalty in ridge.tolist())

@@ -1,0 +1,37 @@
+"""A validator's scores of Newton steps; `audit.results.step_scores` has the rules, for auditors too."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from ledgerfed.audit.results.step_scores import (
+    GRADIENT,
+    INFORMATION,
+    MAD,
+    MANY,
+    REFITS,
+    REFUSED,
+    UNUSUAL,
+    shares,
+    step_scores,
+)
+from ledgerfed.consensus import RoundInput, pass_gates
+from ledgerfed.consensus.newton.scoring import score_inputs
+
+__all__ = ["score_steps"]
+__all__ += [
+    "GRADIENT",
+    "INFORMATION",
+    "MAD",
+    "MANY",
+    "REFITS",
+    "REFUSED",
+    "UNUSUAL",
+    "shares",
+]  # released here
+
+
+@lru_cache(maxsize=2)
+def score_steps(given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+    """Return the score of every registry position, Q16; cached, since a simulation's validators all ask."""
+    return step_scores(score_inputs(given, pass_gates(given, held)))

@@ -1,0 +1,136 @@
+"""Shared units: a centre and a scale for each feature, the same for all members.
+
+If each member standardised by itself, a worn machine at one site would look like a new one at another.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
+from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+
+FEWEST_VALUES: Final = 5
+"""Units that are published stand for at least so many values."""
+TAIL: Final = 0.025
+"""The share of values at each end that is winsorised, so that typing errors do not set a scale."""
+SKEWED: Final = 1.0
+FLAG_SCALE: Final = "0.5"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Design:
+    """Cases in shared units: `X` [n, columns], 0 where a value is missing, and `present` [n, modalities].
+
+    Where `units` has public ranges, the `recorded` values [n, columns] are kept, NaN where one is missing.
+    """
+
+    X: Floats
+    present: Flags
+    recorded: Floats | None = None
+    units: tuple[Column, ...] = ()
+
+    def __getitem__(self, chosen: Flags) -> Design:
+        recorded = None if self.recorded is None else self.recorded[chosen]
+        return Design(self.X[chosen], self.present[chosen], recorded, self.units)
+
+
+def column_of(
+    modality: str, feature: Feature, values: Floats, *, plain: bool, coarse: bool = False
+) -> Column | None:
+    """Return a feature's units from one member's values [n]; None if there are too few, or all are equal.
+
+    A skewed measurement enters by its logarithm, unless the model is `plain` or it has only a few grades.
+    The scale has two significant digits, and the centre is rounded to a tenth of it or less. For a `coarse`
+    column, the shift of the logarithm is a power of four; `as_range` does the rest.
+    """
+    known = values[~np.isnan(values)]
+    if len(known) < FEWEST_VALUES or known.min() == known.max():
+        return None
+    if feature.scale is Scale.FLAG:
+        return Column(modality, feature.name, f"{known.mean():.1f}", FLAG_SCALE, flag=True)
+    inner = np.clip(known, *np.quantile(known, [TAIL, 1 - TAIL]))
+    inner, shift = inner if inner.min() < inner.max() else known, None
+    is_measured = feature.scale is Scale.MEASUREMENT and len(np.unique(known)) >= FEWEST_VALUES
+    if is_measured and not plain and inner.min() >= 0 and _skewness(inner) > SKEWED:
+        tenth = float(np.median(inner[inner > 0])) / 10
+        shift = decimal(_power_of_four(tenth)) if coarse else f"{tenth:.1g}"
+        inner = np.log(inner + float(shift))
+    scale = float(inner.std())
+    if scale <= 1e-9 * np.abs(inner).max():
+        return None
+    centre = round(float(inner.mean()), 1 - int(np.floor(np.log10(scale))))
+    return Column(modality, feature.name, decimal(centre), f"{scale:.2g}", shift)
+
+
+def as_range(column: Column) -> Column:
+    """Return a column whose scale is the nearest power of four, and whose centre is a multiple of it.
+
+    A flag keeps its scale, so its centre is 0, 0.5 or 1; no total refines it.
+    """
+    scale = float(column.scale) if column.flag else _power_of_four(float(column.scale))
+    centre = scale * round(float(column.centre) / scale)
+    return replace(column, centre=decimal(centre), scale=decimal(scale), coarse=not column.flag)
+
+
+def decimal(value: float) -> str:
+    """Return a number as a basis spells it."""
+    return f"{value + 0.0:.15g}"
+
+
+def standardised(column: Column, values: Floats) -> Floats:
+    """Return a feature's values [n] in shared units, uncut; NaN stays NaN."""
+    if column.log_shift is not None:
+        values = np.log(np.maximum(values, 0) + float(column.log_shift))
+    return (values - float(column.centre)) / float(column.scale)
+
+
+def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> Design:
+    """Return the columns of so many cases; a modality that is not `encoded` is absent from all."""
+    recorded = np.full((cases, len(basis.columns)), np.nan)
+    present = np.zeros((cases, len(basis.encodings)), np.bool_)
+    for m, name in enumerate(basis.modalities):
+        if (found := encoded.get(name)) is None:
+            continue
+        present[:, m], places = found.present, {feature.name: k for k, feature in enumerate(found.features)}
+        for j, column in enumerate(basis.columns):
+            if column.modality == name and column.feature in places:
+                recorded[:, j] = np.where(found.present, found.values[:, places[column.feature]], np.nan)
+    return Design(_columns(basis, recorded), present, recorded if basis.has_ranges else None, basis.columns)
+
+
+def design_in(design: Design, basis: RiskBasis) -> Design:
+    """Return a design of the founding basis in the units of the basis in force."""
+    if design.recorded is None or design.units == basis.columns:
+        return design
+    return replace(design, X=_columns(basis, design.recorded), units=basis.columns)
+
+
+def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.intp]]:
+    """Return the position of each column's modality."""
+    names = basis.modalities
+    return np.array([names.index(column.modality) for column in basis.columns], np.intp)
+
+
+def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
+    X, limit = np.zeros_like(recorded), basis.limit or np.inf
+    for j, column in enumerate(basis.columns):
+        z = np.clip(standardised(column, recorded[:, j]), -limit, limit)
+        z = z if column.shape is Shape.LINEAR else np.abs(z) - MEAN_DEVIATION
+        X[:, j] = np.where(np.isnan(z), 0, z)
+    return X
+
+
+def _power_of_four(value: float) -> float:
+    return float(4.0 ** np.rint(np.log2(value) / 2))
+
+
+def _skewness(values: Floats) -> float:
+    centred = (values - values.mean()) / np.ptp(values)
+    return float(np.mean(centred**3) / np.mean(centred**2) ** 1.5)

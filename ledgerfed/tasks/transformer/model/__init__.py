@@ -1,0 +1,1 @@
+"""The built-in Transformer: its architecture, its clients, and its inputs for forecasts and risks."""

@@ -1,0 +1,419 @@
+"""The network of one node: it connects to a few members, and reaches all.
+
+No node on the way is trusted, neither members nor relays. Rules:
+- every message, request and answer is signed with its sender's node key, and accepted once (`peer_tracker`);
+- messages are sent from a bounded queue, so that no link delays the node's own work;
+- at most MAX_AT_ONCE requests of a member are answered at the same time, and its unread messages are limited;
+- each study has a lane of its own, with these limits for itself (`lanes`);
+- all members are asked regularly to introduce themselves. Their answers show which are silent, how long each
+  takes, and where each listens, so a node that knows one address finds the others;
+- a member that did not answer gets no more requests until it sends something.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import filterfalse
+from math import inf
+from typing import TYPE_CHECKING, Final, Self
+from urllib.parse import urlsplit
+
+import zenoh
+
+from ledgerfed.errors import (
+    ConfigurationError,
+    ConflictError,
+    InvalidValueError,
+    LedgerFedError,
+    WaitTimeoutError,
+)
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.released import keep_released
+from ledgerfed.transport.envelope import (
+    EVERYONE,
+    Counter,
+    Envelope,
+    Introduction,
+    Kind,
+    read_credentials,
+    write_credentials,
+)
+from ledgerfed.transport.in_process import Message
+from ledgerfed.transport.lanes import OWN, Answerers, LaneEnd, SendQueue, lane_of, largest_on
+from ledgerfed.transport.links import DYNAMIC, Links
+from ledgerfed.transport.node_transport import NodeTransport
+from ledgerfed.transport.peer import TLS, Peer, Signs, twin_at
+from ledgerfed.transport.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
+from ledgerfed.transport.tunnel.address import is_one_port
+from ledgerfed.transport.tunnel.services import open_pins
+from ledgerfed.transport.tunnelled_links import tunnels_of
+from ledgerfed.transport.wire import Plan, Wire
+
+if TYPE_CHECKING:
+    from ledgerfed.transport.pass_finder import PassFinder
+    from ledgerfed.transport.tls import TlsKey
+
+REQUEST_SECONDS: Final = 5.0
+RENEW_SECONDS: Final = 2.0
+FIRST_PAUSE, LONGEST_PAUSE = 0.5, 10.0
+"""The pause between two requests to all members to introduce themselves."""
+MANY: Final = 50
+"""With more members than this, these pauses grow in proportion: each node receives all introductions, so the
+traffic of an idle node would grow with the number of members (ADR 31)."""
+SETTLE_SECONDS: Final = 0.15
+"""The time until a new link can be used: zenoh computes routes after a tenth of a second."""
+_ANSWER: Final = b"ledgerfed answer "
+
+
+class ZenohTransport(NodeTransport):
+    """The network of one node, which is the only peer in its process. Use it in a `with` statement.
+
+    `peers` are all members by registry index, this node included; `session` are 32 random bytes, others in
+    each run. Others can connect to this node at `url`; None: it only connects to others. It listens at `bind`
+    (HOST:PORT, or a URL) if that is another address.
+    """
+
+    def __init__(
+        self,
+        federation: Federation,
+        index: int,
+        signer: Signs,
+        peers: Sequence[Peer],
+        session: bytes,
+        url: str | None = None,
+        *,
+        bind: str | None = None,
+        links: Links | None = None,
+    ) -> None:
+        if not 0 <= index < len(peers):
+            raise InvalidValueError(f"the federation has the members 0 to {len(peers) - 1}, not {index}")
+        super().__init__(index, url)
+        self._federation, self._index, self._signer, self._session = federation, index, signer, session
+        self._listen = _listening(url, bind)
+        self._links = links or Links()
+        self._tls: TlsKey | None = None
+        self._passes: PassFinder | None = None
+        self._began, self._counter = time.monotonic(), Counter()
+        self._peers = PeerTracker(federation, index, peers)
+        self._closed, self._news, self._met = threading.Event(), threading.Event(), threading.Event()
+        self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
+        self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
+        root = f"ledgerfed/{federation.chain_id}/{federation.contract.hex()}"
+        self._wire = Wire(root, index, self._hear, self._news.set)
+        self._wire.follow(self._plan())
+        self._threads = [threading.Thread(target=work, daemon=True) for work in (self._watch, self._send)]
+        for thread in self._threads:
+            thread.start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Leave the network. Messages on their way may be lost."""
+        self._closed.set()
+        self._news.set()
+        self._outbox.close()
+        for thread in self._threads:
+            thread.join()
+        self._wire.close()
+        self._answerers.close()
+        for lane in tuple(self._lanes):
+            self.close_lane(lane)
+
+    @property
+    def federation(self) -> Federation:
+        """The contract whose members these links connect."""
+        return self._federation
+
+    @property
+    def index(self) -> int:
+        """This node's registry index."""
+        return self._index
+
+    def open_lane(self, lane: str, end: LaneEnd) -> None:
+        """Hand what comes on a lane to `end` from now on; ConflictError: the lane is open already."""
+        if self._lanes.setdefault(lane, (end, Answerers(f"answers in {lane}")))[0] is not end:
+            raise ConflictError(f"{lane} runs on these links already; each study needs a contract of its own")
+
+    def close_lane(self, lane: str) -> None:
+        """Drop what comes on a lane from now on, and wait for its answers that have begun."""
+        if (opened := self._lanes.pop(lane, None)) is not None:
+            opened[1].close()
+
+    def set_members(self, peers: Sequence[Peer]) -> None:
+        """Set the members of a new epoch, by registry index: old keys become invalid."""
+        self._peers.set_members(peers)
+        self._news.set()
+
+    def require_sound(self, seconds: float = 0) -> None:
+        """Wait up to `seconds` until another node has answered, and raise `trouble` if there is any."""
+        self._met.wait(seconds)
+        if self.trouble is not None:
+            raise self.trouble
+
+    @property
+    def peers(self) -> tuple[Peer, ...]:
+        """All members by registry index, with the URLs and passes that they have told."""
+        return self._peers.peers
+
+    def sights(self) -> tuple[PeerStatus, ...]:
+        """Return the status of the other members, by registry index."""
+        return self._peers.sights(self._wire.neighbours())
+
+    def link_failures(self) -> dict[str, str]:
+        """Return why links through one ports have failed for a while, by the HOST:PORT that is dialled."""
+        return self._wire.failures()
+
+    def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
+        """Return those of the `members` that are next to `own` in this node's topology."""
+        return self._links.neighbours(own, members)
+
+    # --- what leaves ----------------------------------------------------------------------------------
+
+    def publish(self, topic: str, sender: int, data: bytes) -> None:
+        """Queue a message to every member and return at once; InvalidValueError: the data is too large."""
+        del sender  # it is this node
+        if len(data) > (largest := largest_on(topic)):
+            raise InvalidValueError(
+                f"a message has at most {largest} bytes, got {len(data)}; publish its hash"
+            )
+        self._outbox.put(topic, data)
+
+    def request(self, peer: int, protocol: str, data: bytes, _sender: int) -> bytes:
+        """Ask one peer and return its answer; WaitTimeoutError: there is none, now or a moment ago."""
+        if self._peers.is_silent(peer):
+            raise WaitTimeoutError(f"peer {peer} has not answered lately; ask another")
+        for member, answer in self._ask(peer, protocol, data):
+            if member == peer:
+                return answer
+        raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another")
+
+    def request_bulk(self, peer: int, protocol: str, data: bytes, _sender: int, seconds: float) -> bytes:
+        """Ask one peer for a long answer, which other messages overtake; WaitTimeoutError: none in time.
+
+        The peer does not count as silent then: the link may only be full.
+        """
+        credentials, digest = self._seal(Kind.REQUEST, protocol, peer, data)
+        for reply in self._wire.get(peer, data, credentials, seconds, is_bulk=True):
+            with suppress(LedgerFedError):
+                member, answer = self._authentic(reply, digest, protocol)
+                if member == peer:
+                    return answer
+        raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r} in {seconds:g} s; ask another")
+
+    def request_all(self, protocol: str, data: bytes, _sender: int) -> Iterator[tuple[int, bytes]]:
+        """Ask all others at once; yield (peer, answer) as answers arrive, without empty ones.
+
+        Every peer's answer is transmitted, so request more than a few kilobytes from one peer alone.
+        """
+        return self._ask(EVERYONE, protocol, data)
+
+    def _seal(self, kind: Kind, topic: str, receiver: int, data: bytes) -> tuple[bytes, bytes]:
+        """Return the signed envelope of a message, and the digest that an answer to it must name."""
+        session, counter = self._session, self._counter.count()
+        envelope = Envelope(kind, topic, self._index, receiver, session, counter, keccak(data))
+        digest = envelope.digest(self._federation)
+        return write_credentials(envelope, self._signer.sign_digest(digest)), digest
+
+    def _send(self) -> None:
+        for topic, data in iter(self._outbox.take, None):
+            self._wire.put(data, self._seal(Kind.GOSSIP, topic, EVERYONE, data)[0])
+
+    def _ask(self, receiver: int, protocol: str, data: bytes) -> Iterator[tuple[int, bytes]]:
+        """Yield (peer, answer) as answers arrive, until all have come or the time-out is over."""
+        credentials, digest = self._seal(Kind.REQUEST, protocol, receiver, data)
+        asked, seconds = time.monotonic(), min(self._peers.answer_timeout(receiver), REQUEST_SECONDS)
+        for reply in self._wire.get(receiver, data, credentials, seconds):
+            with suppress(LedgerFedError):
+                yield self._authentic(reply, digest, protocol)
+        in_time = time.monotonic() - asked < seconds
+        self._peers.note_answers(receiver, in_time=in_time)
+        if not in_time:
+            self._greet(receiver)  # who was only slow is heard again at once
+
+    def _authentic(self, reply: zenoh.Reply, digest: bytes, protocol: str) -> tuple[int, bytes]:
+        """Return sender and content of an answer; LedgerFedError: no member has signed it."""
+        sample = reply.ok
+        if sample is None or sample.attachment is None or len(sample.payload) > largest_on(protocol):
+            raise InvalidValueError("no answer")
+        answer = sample.payload.to_bytes()
+        signature = sample.attachment.to_bytes()
+        return self._peers.author(_answer_digest(digest, answer), signature, len(answer)), answer
+
+    # --- what comes in --------------------------------------------------------------------------------
+
+    def _hear(self, heard: zenoh.Sample | zenoh.Query) -> None:
+        """Process a message or request, later if its sender's session is unknown."""
+        if self._is_for_another_study(heard):
+            return
+        with suppress(LedgerFedError):
+            before = self._peers.peers  # if a key is replaced meanwhile, its word is not its successor's
+            envelope, data = self._peers.open(heard.attachment, heard.payload)
+            key = (before if envelope.sender < len(before) else self._peers.peers)[envelope.sender].address
+            if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data, key)):
+                self._greet(envelope.sender)
+
+    def _is_for_another_study(self, heard: zenoh.Sample | zenoh.Query) -> bool:
+        """Return whether an envelope names a lane that is not open here; its signature is not checked."""
+        with suppress(InvalidValueError):  # `PeerTracker.open` judges it
+            envelope, _ = read_credentials(b"" if heard.attachment is None else heard.attachment.to_bytes())
+            lane = lane_of(envelope.topic)
+            return lane != OWN and lane not in self._lanes
+        return False
+
+    def _take(self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes, key: bytes) -> None:
+        """Do what a message is for. zenoh ends a request without an answer when nobody refers to it."""
+        if lane_of(envelope.topic) != OWN:
+            self._take_on_lane(heard, envelope, data, key)
+        elif isinstance(heard, zenoh.Sample):
+            if envelope.kind is Kind.GOSSIP:
+                self._deliver(Message(envelope.topic, envelope.sender, data, key))
+        elif envelope.kind is Kind.HELLO:
+            self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
+        elif envelope.kind is Kind.REQUEST:
+            self._answerers.submit(envelope.sender, partial(self._answer, heard, envelope, data))
+
+    def _take_on_lane(
+        self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes, key: bytes
+    ) -> None:
+        opened = self._lanes.get(envelope.topic)
+        if opened is None or not opened[0].admits(key):
+            return
+        end, answerers = opened
+
+        def answer(query: zenoh.Query) -> None:
+            with suppress(LedgerFedError):
+                found = end.answer(key, data, is_to_all=envelope.receiver == EVERYONE)
+                if found is not None:
+                    self._reply(query, envelope, found)
+
+        if isinstance(heard, zenoh.Sample):
+            if envelope.kind is Kind.GOSSIP:
+                end.deliver(key, data)
+        elif envelope.kind is Kind.REQUEST:
+            answerers.submit(envelope.sender, partial(answer, heard))
+
+    def _answer(self, query: zenoh.Query, envelope: Envelope, data: bytes) -> None:
+        with suppress(LedgerFedError):
+            answer = super().request(self._index, envelope.topic, data, envelope.sender)
+            if answer or envelope.receiver != EVERYONE:
+                self._reply(query, envelope, answer)
+
+    def _reply(self, query: zenoh.Query, envelope: Envelope, answer: bytes) -> None:
+        digest = _answer_digest(envelope.digest(self._federation), answer)
+        self._wire.reply(query, answer, self._signer.sign_digest(digest))
+
+    # --- who is there ---------------------------------------------------------------------------------
+
+    def _introduction(self, age: float) -> bytes:
+        """Return this node's introduction for one that has been running for `age` seconds."""
+        vouched = None if self._tls is None else self._tls.vouched
+        first, running = self._counter.before(age), int(1000 * (time.monotonic() - self._began))
+        identity = self._wire.identity
+        return Introduction(self._session, first, running, self.url, vouched, identity).to_bytes()
+
+    def _greet(self, receiver: int) -> None:
+        """Ask a member, or all, to introduce themselves; the answers are processed as they arrive."""
+        asked = time.monotonic()
+        age = int(1000 * (asked - self._began)).to_bytes(8, "big")
+        credentials, digest = self._seal(Kind.HELLO, "hello", EVERYONE, age)
+
+        def meet(reply: zenoh.Reply) -> None:
+            with suppress(LedgerFedError):
+                index, answer = self._authentic(reply, digest, "hello")
+                said, now = Introduction.from_bytes(answer), time.monotonic()
+                if index != self._index:
+                    if self._peers.meet(index, said, now - asked):
+                        self._news.set()
+                elif said.running > 1000 * (now - self._began):
+                    self.has_twin, self.trouble = True, twin_at(said.url or "another machine")
+                self._met.set()
+
+        self._wire.get(receiver, age, credentials, HELLO_SECONDS, meet)
+
+    def _plan(self) -> Plan:
+        """Return the links that this node should have now."""
+        peers, dynamic = self._peers.peers, self._links.topology == DYNAMIC
+        urls = {index: peer.url for index, peer in enumerate(peers) if peer.url is not None}
+        before = urls.pop(self._index, self.url)  # if it is another one, a copy of this node may be there
+        awake = [index for index in urls if not (dynamic and self._peers.is_silent(index))]
+        choices = (urls, awake)  # those of all come too: else two halves that were parted would stay so
+        near = {urls[index] for some in choices for index in self._links.neighbours(self._index, some)}
+        contacts = {known.partition("#")[0] for known in self._links.contacts}
+        dial = tuple(sorted({url for url in (*near, *contacts, before) if url} - {self.url or ""}))
+        direct, tunnelled = tuple(filterfalse(is_one_port, dial)), tuple(filter(is_one_port, dial))
+        may_tunnel = bool(tunnelled or open_pins())
+        if not may_tunnel and not any(url.startswith(TLS) for url in (self._listen or "", *dial)):
+            return Plan(self._listen, dial)
+        if self._tls is None:
+            from ledgerfed.transport.tls import TlsKey  # reading it takes a tenth of a second
+
+            self._tls = TlsKey(self._signer)
+        trusted = [peer.tls for peer in peers if peer.tls is not None] + self._links.trusted()
+        host = urlsplit(self.url or "").hostname or "localhost"
+        is_unknown = peers[self._index].tls is None
+        settings = self._tls.configuration(host, [self._tls.vouched, *trusted], shows=is_unknown)
+        if not may_tunnel:
+            return Plan(self._listen, direct, settings)
+        keys = {peer.url: peer.tls for peer in peers if peer.url and peer.tls and peer.address != VACANT}
+        tunnels = tunnels_of(self._tls, tunnelled, [self._tls.vouched, *trusted], self._links.keys() | keys)
+        return Plan(self._listen, direct, settings, tunnels)
+
+    def _find_passes(self) -> None:
+        """Ask for the passes that no file has told, if this node has encrypted links."""
+
+        def found(member: Peer) -> None:
+            self._peers.set_pass(member)
+            self._news.set()
+
+        if self._tls is not None:
+            from ledgerfed.transport.pass_finder import PassFinder
+
+            self._passes = self._passes or PassFinder(self._index, found)
+            self._passes.look(self._peers.peers)
+
+    def _watch(self) -> None:
+        """Keep up the links, and ask all members regularly to introduce themselves."""
+        pause, asked = FIRST_PAUSE, -inf
+        while not self._closed.is_set():
+            crowd = max(1.0, len(self._peers.peers) / MANY)
+            try:
+                self._wire.follow(self._plan())
+            except ConfigurationError as error:  # a session that died may hold the port while it is there
+                self.trouble = self.trouble or error
+            self._find_passes()
+            now = time.monotonic()
+            if now - asked >= REQUEST_SECONDS:
+                self._peers.note_silence(asked)
+            if now - asked >= crowd * pause:
+                self._greet(EVERYONE)
+                pause, asked = min(2 * pause, LONGEST_PAUSE), now
+            if self._news.wait(crowd * min(pause, RENEW_SECONDS)):
+                self._closed.wait(SETTLE_SECONDS)
+                self._news.clear()
+                pause, asked = FIRST_PAUSE, -inf
+
+
+def _listening(url: str | None, bind: str | None) -> str | None:
+    """Return the URL at which a node listens, None if it does not, or on a one port (`front`)."""
+    if is_one_port(url):
+        return None
+    if bind is not None and "://" in bind:
+        return bind
+    return url if url is None or bind is None else f"{urlsplit(url).scheme}://{bind}"
+
+
+def _answer_digest(question: bytes, answer: bytes) -> bytes:
+    return keccak(_ANSWER + question + keccak(answer))
+
+
+keep_released(__name__)

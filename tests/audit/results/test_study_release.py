@@ -1,0 +1,233 @@
+"""What is released has no small count: not in a cell, not by subtraction, and not in a figure or a page."""
+
+import json
+import re
+from dataclasses import replace
+from itertools import product
+
+import numpy as np
+import pandas as pd
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+import ledgerfed as lf
+from benchmarks.statistics.statistics_reference import generated
+from benchmarks.statistics.statistics_runs import run_plan
+from ledgerfed.audit.result_sections import result_sections
+from ledgerfed.audit.results.study_release import released
+from ledgerfed.audit.results.study_release_counts import Rule
+from ledgerfed.audit.results.study_tables import table_of
+from ledgerfed.audit.results.study_text import NOT_FOR_PUBLICATION, RELEASED
+from ledgerfed.audit.study import Study
+from ledgerfed.protocol.totals import totals_model
+from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.results import result_of
+
+CODEBOOK = {
+    "arm": {"levels": ["a", "b", "c"]},
+    "stage": {"levels": ["I", "II", "III"]},
+    "age": {"range": [18, 100]},
+    "flag": {"range": [0, 1]},
+    "days": {"range": [0, 400]},
+    "dead": {"levels": ["0", "1"]},
+}
+ANALYSES = [
+    {"name": "table", "kind": "describe", "columns": ["stage", "age", "flag", "dead"], "by": "arm"},
+    {
+        "name": "curves",
+        "kind": "kaplan_meier",
+        "time": "days",
+        "event": "dead",
+        "by": "arm",
+        "times": [99, 199],
+    },
+    {"name": "fit", "kind": "glm", "formula": "age ~ stage"},
+]
+COUNTS = ("count", "missing", "at_risk", "events", "censored")
+RULES = st.sampled_from([(5, 5), (5, 5), (3, 3), (7, 5), (10, 5), (10, 10)])
+ROWS = generated([300, 200, 100], missing=0.01)
+
+
+def sparse(seed):
+    """Return generated rows in which many groups, levels and numbers of missing values are small."""
+    rng = np.random.default_rng(seed)
+    n = int(rng.choice([4, 20, 60, 150]))
+    columns = {
+        name: rng.choice(CODEBOOK[name]["levels"], n, p=rng.dirichlet([0.7] * 3)) for name in ("arm", "stage")
+    }
+    columns |= {
+        "age": np.where(rng.random(n) < 0.05, np.nan, rng.integers(20, 99, n)),
+        "site": np.arange(n) % 2,
+    }
+    columns |= {name: (rng.random(n) < rng.random() ** 2) * 1 for name in ("flag", "dead")}
+    return pd.DataFrame(columns | {"days": rng.integers(1, 401, n)})
+
+
+def study_of(frame, analyses=ANALYSES, **rule):
+    run = run_plan(make_plan(analyses, CODEBOOK, rows_per_column=0, **rule), frame)
+    return Study(run.config, totals_model(run.config.schema, 2, run.history[-1]))
+
+
+def possible(rule, shown):
+    return (
+        range(rule.min_cell) if shown is None else range(rule.between(shown)[0], rule.between(shown)[1] + 1)
+    )
+
+
+def require_open_to_doubt(shown, rule):
+    """No redacted count but 0 follows from a group's size and the cells of all columns."""
+    for group, size in zip("abc", shown.table["groups"], strict=False):
+        rows = pd.DataFrame([row for row in shown.records() if row["group"] == group], dtype=object)
+        columns = [[*own["count"], own["missing"].iloc[0]] for _, own in rows.groupby("column")]
+        if size is None:
+            assert {cell for cells in columns for cell in cells} == {None}
+            continue
+        sizes = {*possible(rule, size)}
+        sizes = {n for n in sizes if all(n >= sum(possible(rule, c)[0] for c in cells) for cells in columns)}
+        for cells in columns:
+            ranges = [possible(rule, cell) for cell in cells]
+            for at in (at for at, cell in enumerate(cells) if cell is None):
+                others = {*map(sum, product(*ranges[:at], *ranges[at + 1 :]))}
+                left = {n - rest for n in sizes for rest in others if n >= rest}
+                assert len(left) > 1 or left == {0}
+                assert min(left) < rule.min_cell - 1 or rule.min_cell == 1
+
+
+@pytest.mark.threat("T6")
+@given(seed=st.integers(0, 2**32), limits=RULES)
+def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subtraction(seed, limits):
+    rule = Rule(*limits)
+    study = replace(study_of(sparse(seed), min_cell=rule.min_cell, round_to=rule.round_to), is_released=True)
+    tables = study.tables(str)
+    for shown in tables.values():
+        counts = [row[name] for row in shown.records() for name in COUNTS if name in row]
+        counts += [shown.rows_used, shown.left_out, shown.table.get("events"), *shown.table.get("groups", ())]
+        least = 0 if shown.kind == "kaplan_meier" else -1  # a curve has steps without events
+        assert not [count for count in counts if count is not None and least < count < rule.min_cell]
+        assert not {"covariance", "influence", "cells", "columns"} & shown.table.keys()
+    if tables["table"].rows:
+        require_open_to_doubt(tables["table"], rule)
+    page = str(result_sections(study.results(str))).partition('id="sizes"')[0]
+    cells = re.findall(r"<td>(\d+)(?: \(\d+\.\d\))?</td>", page)
+    assert not [cell for cell in cells if 0 < int(cell) < rule.min_cell]
+    words = " ".join(line for shown in tables.values() for line in table_of(shown).lines())
+    assert not [n for n in re.findall(r"(\d+) (?:rows|events|incomplete)", words) if int(n) < rule.min_cell]
+    assert NOT_FOR_PUBLICATION not in page + words + json.dumps(study.results(str).document())
+
+
+def test_margins_and_percentages_are_those_of_the_rounded_cells():
+    stages = {"a": [23, 8, 3], "b": [41, 17, 12], "c": [2, 0, 0]}
+    rows = [
+        (arm, s)
+        for arm, own in stages.items()
+        for s, n in zip(("I", "II", "III"), own, strict=True)
+        for _ in range(n)
+    ]
+    frame = pd.DataFrame(rows, columns=["arm", "stage"]).assign(site=lambda own: own.index % 2)
+    exact = result_of(study_of(frame, [ANALYSES[0] | {"columns": ["stage"]}]).tables(str)["table"])
+    assert exact.crosstab("stage")["a"].tolist() == [23, 8, 3]
+    table = exact.release()
+    assert table.crosstab("stage").fillna(-1).to_numpy().tolist() == [
+        [25, 40, -1, 65],
+        [10, 15, -1, 25],
+        [-1, 10, -1, 10],
+    ]
+    assert table.table.query("group == 'all'").percent.tolist() == [65, 25, 10]
+    assert (table.nobs, exact.nobs, table.is_released, exact.is_released) == (105, 106, True, False)
+    assert (RELEASED in table.summary(), NOT_FOR_PUBLICATION in exact.summary()) == (True, True)
+
+
+def test_a_further_cell_is_redacted_where_rounding_would_leave_one_value():
+    frame = pd.DataFrame({"stage": ["I"] * 52 + ["II"] * 22 + [None] * 4, "site": np.arange(78) % 2})
+    plan = make_plan(
+        [{"name": "t", "kind": "describe", "columns": ["stage"]}], {"stage": {"levels": ["I", "II"]}}
+    )
+    run = run_plan(plan, frame)
+    shown = released(Study(run.config, totals_model(run.config.schema, 2, run.history[-1])).tables(str)["t"])
+    assert (shown.rows_used, [row["count"] for row in shown.records()]) == (80, [50, None])
+
+
+@pytest.mark.parametrize(
+    "values", [[0] * 97 + [1] * 3, [0] * 50 + [0.5] * 47 + [1] * 3], ids=["two", "three"]
+)
+def test_a_mean_that_gives_a_small_count_is_redacted(values):
+    frame = pd.DataFrame({"flag": values, "site": np.arange(100) % 2})
+    [shown] = study_of(frame, [{"name": "t", "kind": "describe", "columns": ["flag"]}]).tables(str).values()
+    [exact], [row] = shown.records(), released(shown).records()
+    assert (exact["mean"], row["count"], row["mean"], row["sd"]) == (
+        pytest.approx(np.mean(values)),
+        100,
+        None,
+        None,
+    )
+
+
+def test_released_curves_follow_from_rounded_cumulative_counts_and_stay_close():
+    exact = lf.simulate_statistics(ROWS, "hospital").kaplan_meier("time", "dead", "arm")
+    curves = exact.release()
+    both = curves.table.merge(exact.table, on=["group", "time"], suffixes=("", "_exact"))
+    assert len(both) == len(exact.table)
+    for _, own in both.groupby("group"):
+        died = own.events_exact.cumsum()
+        assert own.events.fillna(3).cumsum().tolist() == (np.ceil(died / 6) * 6 - 3).clip(lower=0).tolist()
+        assert own.survival.tolist()[:-1] == pytest.approx(
+            (1 - own.events.fillna(3) / own.at_risk).cumprod()[:-1]
+        )
+    assert (both.survival - both.survival_exact).abs().max() < 0.02
+    assert curves.logrank == exact.logrank
+
+
+@pytest.mark.slow
+def test_a_released_figure_has_the_released_numbers_at_risk():
+    exact = lf.simulate_statistics(ROWS, "hospital").kaplan_meier("time", "dead", "arm")
+    figure = exact.release().plot()
+    assert {int(text.get_text()) for text in figure.axes[1].texts} <= {*exact.release().table.at_risk}
+    assert (RELEASED in figure.get_supxlabel(), NOT_FOR_PUBLICATION in exact.plot().get_supxlabel()) == (
+        True,
+        True,
+    )
+
+
+@pytest.mark.threat("T6")
+def test_a_released_model_has_no_covariance_matrix_and_no_pull():
+    fit = lf.simulate_statistics(ROWS, "hospital").glm("pressure ~ C(arm) * age + C(sex)")
+    public = fit.release()
+    assert (fit.cov_params().shape, len(fit.pulls), len(public.pulls)) == ((5, 5), 3, 0)
+    assert public.table.equals(fit.table)
+    with pytest.raises(lf.NotFoundError, match="no covariance matrix"):
+        public.cov_params()
+
+
+def test_ten_exposed_patients_give_a_model_which_is_released_unless_it_is_their_cross_table():
+    exposed = [*ROWS.index[ROWS.relapse == 1][::40][:2], *ROWS.index[ROWS.relapse == 0][::40][:8]]
+    study = lf.simulate_statistics(ROWS.assign(ecmo=ROWS.index.isin(exposed)), "hospital")
+    assert study.glm("relapse ~ ecmo + age", "binomial").release().nobs == 600
+    alone = study.glm("relapse ~ ecmo", "binomial")
+    with pytest.raises(lf.FitError, match="fewer events among the rows with ecmo = True than min_cell = 5"):
+        alone.release()
+
+
+@pytest.mark.threat("T6")
+def test_a_group_of_one_centres_rows_and_one_more_is_released_without_the_digits_that_give_that_patient():
+    rows = ROWS.assign(ecmo=(ROWS.index < 40) | (ROWS.index == 500))
+    exact = lf.simulate_statistics(rows, "hospital").describe(["pressure"], by="ecmo")
+    own, other = rows.pressure[:40].sum(), rows.pressure[500]
+    read = [one.table["mean"][1] * one.table["count"][1] - own for one in (exact, exact.release())]
+    assert (read[0], abs(read[1] - other) > 50) == (pytest.approx(other), True)
+
+
+def test_analyses_whose_rows_differ_by_a_few_name_each_other():
+    frame = ROWS.assign(
+        site=ROWS.hospital, days=ROWS.time, flag=np.where(ROWS.index < 7, np.nan, ROWS.relapse)
+    )
+    frame["stage"] = np.where(ROWS.index < 15, None, np.array(["I", "II", "III"])[ROWS.stage - 1])
+    formulas = {"all": "age ~ days", "seven fewer": "age ~ flag", "far": "age ~ stage"}
+    tables = study_of(frame, [{"name": n, "kind": "glm", "formula": f} for n, f in formulas.items()]).tables(
+        str
+    )
+    assert [one.neighbours for one in tables.values()] == [("seven fewer",), ("all",), ()]
+    assert all("1 to 7 more or fewer" in one.notes[-1] for one in (tables["all"], released(tables["all"])))
+    study = lf.simulate_statistics(frame, "hospital")
+    study.glm("age ~ days")
+    assert any("age ~ days" in note for note in study.glm("age ~ flag").notes)

@@ -1,0 +1,214 @@
+"""docs/how-to/deployment.md: its commands on six machines, which reach each other by name, over TLS.
+
+The machines are network namespaces (Linux, iproute2). Small programs play the parts of `sudo` and systemd:
+they run what the unit file says.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+from support.harness.command_line import MAIN
+from support.harness.processes import started
+from support.harness.waiting import until
+
+PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "deployment.md"
+UNIT = PAGE.parents[1] / "deployment" / "ledgerfed.service"
+PARTNERS = ("south", "east", "west")
+MACHINES = ("relay", "north", *PARTNERS, "centre")
+INTERNET = """
+mount --bind $1/hosts /etc/hosts
+ip link add internet type bridge && ip link set internet up
+number=0
+for name in $2; do
+  number=$((number + 1))
+  unshare --net sleep infinity & inside=$!
+  until [ "$(readlink /proc/$inside/ns/net)" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
+  ip link add $name type veth peer name eth0 netns $inside
+  ip link set $name master internet up
+  nsenter --net --target $inside sh -c \
+    "ip link set lo up && ip address add 10.77.0.$number/24 dev eth0 && ip link set eth0 up"
+  echo $inside > $1/$name.pid
+done
+echo ready
+while read -r name; do
+  nsenter --net --target $(cat $1/$name.pid) sh -euc "cd $1/$name && PATH=$1/$name/bin:\\$PATH && . ./now" \
+    > $1/out 2> $1/err < /dev/null && echo done || echo failed
+done
+"""
+SUDO = """while [ $# -gt 0 ]; do case $1 in -iu) shift 2;; *) break;; esac; done; exec "$@" """
+SYSTEMCTL = """set -a; . ./default
+[ ! -f pid ] || { kill -INT $(cat pid); while kill -0 $(cat pid) 2> /dev/null; do sleep 0.1; done; rm pid; }
+[ $1 = stop ] || { touch journal; EXEC $COMMAND >> journal 2>&1 & echo $! > pid; }
+"""
+
+
+class Machines:
+    """Runs commands on machines that reach each other by name, as a person at each of them would."""
+
+    def __init__(self, place: Path, stack: ExitStack) -> None:
+        self.place = place
+        (start,) = re.findall(r"^ExecStart=(.*) \$COMMAND$", UNIT.read_text(), re.MULTILINE)
+        assert start == "/opt/ledgerfed/bin/ledgerfed"
+        programs = {
+            "ledgerfed": f"exec {sys.executable} -c '{MAIN}' \"$@\"",
+            "sudo": SUDO,
+            "systemctl": SYSTEMCTL.replace("EXEC", "ledgerfed"),
+            "journalctl": "cat journal",
+        }
+        for name in MACHINES:
+            (place / name / "bin").mkdir(parents=True)
+            for program, text in programs.items():
+                (place / name / "bin" / program).write_text(f"#!/bin/sh\n{text}\n")
+                (place / name / "bin" / program).chmod(0o755)
+        hosts = [f"10.77.0.{number} {name}.example" for number, name in enumerate(MACHINES, 1)]
+        (place / "hosts").write_text("\n".join(["127.0.0.1 localhost", *hosts, ""]))
+        command = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
+        command += ["--mount-proc", "bash", "-euc", INTERNET, "internet", str(place), " ".join(MACHINES)]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        self.process = stack.enter_context(started(command, **pipes))
+        assert self._answer() == "ready", "this needs Linux with user namespaces, and the command `ip`"
+
+    def run(self, name: str, script: str) -> str:
+        """Run a script on a machine, and return what it prints; fail if it does."""
+        home = self.place / name
+        places = {"/tmp": self.place, "/var/lib/ledgerfed": home, "/etc/default/ledgerfed": home / "default"}
+        for path, here in places.items():
+            script = script.replace(path, str(here))
+        (home / "now").write_text(script)
+        assert self.process.stdin is not None
+        self.process.stdin.write(f"{name}\n")
+        self.process.stdin.flush()
+        answer, out = self._answer(), (self.place / "out").read_text()
+        assert answer == "done", f"{name}: {script}\n{out}\n{(self.place / 'err').read_text()}"
+        return out
+
+    def journal(self, name: str, pattern: str) -> str:
+        """Wait until the service on a machine has said something, and return that."""
+        journal = self.place / name / "journal"
+        return until(
+            lambda: journal.exists() and re.search(pattern, journal.read_text(), re.DOTALL),
+            f"{pattern!r} in {journal}",
+            needs=[self.process],
+        )[0]
+
+    def members(self, name: str) -> list[str]:
+        """Return the present members, as the federation file on a machine has them."""
+        file = self.place / name / "ledgerfed-node" / "founded.json"
+        listed = json.loads(file.read_text())["members"] if file.exists() else []
+        return [one["name"] for one in listed if int(one["address"], 16)]
+
+    def _answer(self) -> str:
+        assert self.process.stdout is not None
+        return self.process.stdout.readline().strip()
+
+
+@pytest.fixture
+def machines(tmp_path: Path) -> Iterator[Machines]:
+    with ExitStack() as stack:
+        found = Machines(tmp_path, stack)
+        for name in ("north", *PARTNERS):
+            shutil.copy(PAGE.parents[1] / "tutorial" / f"{name}.csv", tmp_path / name)
+            (tmp_path / name / "backup.passphrase").write_text(f"the passphrase of {name}\n")
+        _write_table(tmp_path / "centre" / "centre.csv")
+        yield found
+
+
+def _write_table(path: Path) -> None:
+    """Write a generated table like the tutorial's: North's usual week, with noise of its own."""
+    table = pd.read_csv(PAGE.parents[1] / "tutorial" / "north.csv")
+    usual = table.groupby([table.index % 7, "holiday"])["visits"].transform("mean")
+    noisy = usual * np.random.default_rng(0).normal(1, 0.08, len(table))
+    table.assign(visits=noisy.round().where(table["visits"].notna())).to_csv(path, index=False)
+
+
+def _add_a_day(path: Path) -> None:
+    """Give the first day without visits those of a week before."""
+    separator = ";" if ";" in path.read_text() else ","
+    table = pd.read_csv(path, sep=separator)
+    last = table["visits"].last_valid_index()
+    table.loc[last + 1, "visits"] = table["visits"].ffill()[last - 6]
+    table.astype({"visits": "Int64"}).to_csv(path, sep=separator, index=False)
+
+
+def _steps() -> Iterator[tuple[Sequence[str], str]]:
+    """Yield the steps after the installation, and their machines; none for a file's lines."""
+    text = PAGE.read_text("utf-8").partition("## 2.")[2]
+    for kind, block in re.findall(r"^```(sh|toml)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
+        on = re.findall(r"(\w+)\.example", block.partition("\n")[0]) if kind == "sh" else []
+        if "join south:" in block or "every other member" in block:
+            on = PARTNERS
+        if kind == "toml" or on:
+            yield on, block
+
+
+def _edit(file: Path, lines: str) -> None:
+    """Put lines in the place of those with the same names."""
+    for line in lines.splitlines():
+        text, count = re.subn(rf"^{line.split(' = ')[0]} = \S+", line, file.read_text(), flags=re.MULTILINE)
+        assert count == 1, line
+        file.write_text(text)
+
+
+def _before(machines: Machines, block: str) -> None:
+    """Do what the page's text says before a block, or wait for it."""
+    if "on north.example" in block and "/tmp/founded.json" in block:
+        machines.journal("north", "founded 'visits'")
+    if "a new machine" in block:
+        machines.run("south", "systemctl stop ledgerfed && rm -r ledgerfed-node journal")
+    if "once North is gone" in block:
+        machines.journal("south", "node 1 of 4 in the federation")
+        _require_no_open_port(machines)
+        machines.run("north", "kill -KILL $(cat pid) && rm -r ledgerfed-node federation.toml")
+        machines.journal("east", "chain away")
+    if "remove north" in block:
+        machines.journal("centre", "node 4 of 5 in the federation")
+    if "after the next round" in block:
+        until(lambda: machines.members("centre") == [*PARTNERS, "centre"])
+        for name in (*PARTNERS, "centre"):
+            _add_a_day(machines.place / name / f"{name}.csv")
+        machines.journal("centre", r"round +[2-9] +\d members trained together")
+
+
+def _require_no_open_port(machines: Machines) -> None:
+    for name in PARTNERS:
+        listening = machines.run(name, "cat /proc/net/tcp /proc/net/tcp6")
+        opened = re.search(r"^ *\d+: (?!0100007F:)\S+ \S+ 0A .*$", listening, re.MULTILINE)
+        assert not opened, f"{name} has opened a port to others"  # its page is for its own machine
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_the_commands_of_the_page_found_a_federation_that_outlives_its_founder(machines: Machines) -> None:
+    relay, invitations, reports = "", dict[str, str](), list[str]()
+    for names, block in _steps():
+        block = block.replace("wss://relay.example:443#0x…", relay)
+        if not names:
+            _edit(machines.place / "north" / "federation.toml", block)
+            continue
+        _before(machines, block)
+        for machine in names:
+            own = re.sub(r"\w+:lf1\.…", f"{machine}:{invitations.get(machine)}", block)
+            if "ledgerfed forecast" in block:
+                machines.journal(machine, "`ledgerfed forecast` has more")
+            out = machines.run(machine, own.replace("south.csv", f"{machine}.csv"))
+            invitations |= dict(re.findall(r"ledgerfed join (\w+):(lf1\.\S+)", out))
+            if "ledgerfed peers" in block:
+                assert "through others" in out, out
+                assert (machines.place / machine / "week.csv").exists()
+            if "audit report" in block:
+                reports.append(out)
+        relay = relay or machines.journal("relay", r"wss://relay\.example:443#0x[0-9a-f]+")
+    alone, after = (int(re.search(r"VERIFIED: .*?(\d+) certified", out)[1]) for out in reports)
+    assert 0 < alone < after
+    assert "south" in reports[1].partition("Single points of failure")[2]

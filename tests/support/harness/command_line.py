@@ -1,0 +1,63 @@
+"""The command line as a user runs it: in a process of its own."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from support.harness.preloaded import FRESH_PROGRAM, MAIN, PROGRAM
+from support.harness.processes import finished
+from support.harness.waiting import PATIENCE
+
+__all__ = ["FRESH_PROGRAM", "MAIN", "PROGRAM", "Ended", "commands_of", "ledgerfed", "run_in_shell"]
+
+
+@dataclass(frozen=True)
+class Ended:
+    """How a command ended."""
+
+    code: int
+    out: str
+    err: str
+
+    @property
+    def document(self) -> dict[str, Any]:
+        """The JSON object on the last line of stdout."""
+        document: dict[str, Any] = json.loads(self.out.splitlines()[-1])
+        return document
+
+
+def ledgerfed(*arguments: str, timeout: float = PATIENCE, **environment: str) -> Ended:
+    """Run the command line in a process of its own."""
+    done = finished([*PROGRAM, *arguments], timeout, env={**os.environ, **environment})
+    return Ended(done.returncode, done.stdout, done.stderr)
+
+
+def commands_of(page: Path) -> str:
+    """Return the shell commands of a page, in order."""
+    blocks = re.findall(r"^```sh\n(.*?)^```$", page.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
+    return "".join(blocks)
+
+
+def run_in_shell(script: str, directory: Path, seconds: float = 3 * PATIENCE) -> Ended:
+    """Run commands in a directory as a person does who has `ledgerfed` on the path.
+
+    What still runs at the end is stopped, and waited for.
+    """
+    programs = directory / "bin"
+    programs.mkdir(exist_ok=True)
+    program = programs / "ledgerfed"
+    program.write_text(f"#!/bin/sh\nexec {sys.executable} -c '{MAIN}' \"$@\"\n")
+    program.chmod(0o755)
+    done = finished(
+        ["bash", "-euc", f"trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n{script}"],
+        seconds,
+        cwd=directory,
+        env={**os.environ, "PATH": f"{programs}:{os.environ['PATH']}"},
+    )
+    return Ended(done.returncode, done.stdout, done.stderr)

@@ -1,0 +1,157 @@
+"""The script of docs/how-to/risk-export.md gets the global model's risks from an exported file."""
+
+import json
+import re
+from functools import cache
+from pathlib import Path
+
+import numpy as np
+import pytest
+from released.stored_clinics import TASKS, unpack
+from support.harness.node_processes import called
+from support.histories.risk_walk import converged_walk, index
+from support.risk.risk_sites import sites, trained
+
+import ledgerfed as lf
+from ledgerfed.data.modalities.encoder import Work
+from ledgerfed.store import open_store
+from ledgerfed.tasks.risk.model.data import encode_asked
+from ledgerfed.tasks.risk.model.export import exported
+from ledgerfed.tasks.risk.model.predict import Predictor, asked_cases
+
+pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
+PAGE = (Path(__file__).parents[3] / "docs" / "how-to" / "risk-export.md").read_text("utf-8")
+(SCRIPT,) = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
+
+
+@cache
+def script():
+    assert "ledgerfed" not in SCRIPT.replace("ledgerfed-risk-model", "")
+    names = {}
+    exec(SCRIPT, names)
+    return names["risk"]
+
+
+def by_script(document, basis, cases, modalities, since_entry=0):
+    """Return the script's risks, from the features that the encoders give."""
+    tables, found, _ = asked_cases(cases, modalities, "unique_id", "ds")
+    inputs = [{} for _ in range(len(found))]
+    for name, one in encode_asked(basis.encodings, tables, found, Work()).items():
+        for k in np.flatnonzero(one.present):
+            pairs = zip(one.features, one.values[k].tolist(), strict=True)
+            inputs[k][name] = {feature.name: None if np.isnan(x) else x for feature, x in pairs}
+    model = json.loads(json.dumps(document, allow_nan=False))
+    return [script()(model, case, since_entry) for case in inputs]
+
+
+def generated(horizon):
+    """Return outcomes and modalities with a skewed measurement; with a horizon, an event log."""
+    outcomes, modalities = sites(members=4, each=100)
+    modalities["labs"]["lactate"] = np.exp(modalities["labs"]["lactate"] - 8)
+    if horizon:
+        ended = np.random.default_rng(1).integers(1, 40, len(outcomes))
+        outcomes["ds"] = np.where(outcomes["y"] == 1, ended, 45)
+        modalities["labs"]["ds"] = 0
+    return outcomes, modalities
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"horizon": 30, "every": 15}, {"horizon": 30}, {"horizon": 30, "privacy": "secure-sum"}],
+    ids=["no horizon", "overlap", "no overlap", "by descent"],
+)
+def test_the_script_gets_the_global_risks(options):
+    outcomes, modalities = generated(bool(options))
+    fed = trained(outcomes, modalities, **options)
+    basis, rounds = fed._federation.basis, fed._federation.rounds
+    document = exported(basis, rounds.model, rounds.fit, 3)
+    assert {column["shape"] for column in document["columns"]} == {"linear", "deviation"}
+    assert any(column["log_shift"] for column in document["columns"])
+    assert (len(set(document["intercepts"])) > 1) == ("every" in options)
+    assert (len(set(document["baseline"])) > 1) == bool(options)
+    is_hidden = "privacy" in options
+    assert document["has_precision"] != is_hidden
+    assert np.array_equal(document["precision"], np.eye(len(basis.columns) + 1)) == is_hidden
+    assert ("compute no confidence interval" in document["notes"][-1]) == is_hidden
+    assert all(f"`{key}`" in PAGE for key in (*document, *document["columns"][0], *document["encoders"][0]))
+
+    patients, labs = (modalities[name].head(30).copy() for name in ("patients", "labs"))
+    patients.loc[0, "age"], patients.loc[1, "pulse"], patients.loc[2, "ward"] = 400, np.nan, None
+    labs.loc[3, "lactate"], labs.loc[4, "lactate"], labs.loc[5, "sodium"] = -2, np.nan, 1
+    asked = {"patients": patients.drop([6, 7, 9]), "labs": labs.drop([8, 9, 10])}
+    for time in (0, 15, 40) if options else (None,):
+        cases = patients[["unique_id"]].assign(**{} if time is None else {"ds": time})
+        expected = fed.predict(cases, asked)["risk"]
+        assert expected.nunique() == len(cases)
+        since_entry = np.where(cases["unique_id"].isin(asked["labs"]["unique_id"]), (time or 0) / 30, 0)
+        found = [by_script(document, basis, cases, asked, since) for since in (0, (time or 0) / 30)]
+        np.testing.assert_allclose(np.where(since_entry, found[1], found[0]), expected, rtol=1e-9)
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("node")
+    with open_store(directory) as store:
+        index(converged_walk(), store)
+    return directory
+
+
+def export(home, file, *options):
+    return called("models", "--dir", str(home), "--export", str(file), *options)
+
+
+def require_global_risks(home, file, number):
+    member, document = lf.open(home), json.loads(file.read_text("utf-8"))
+    certified, tables = member.certified(number), member.data.modalities
+    hashes = member.rounds().set_index("round")["model"]
+    assert (document["round"], document["model"]) == (certified.round, hashes[certified.round])
+    expected = Predictor.of(member.basis, certified.model, certified.fit).predict(None, tables).frame["risk"]
+    np.testing.assert_allclose(by_script(document, member.basis, None, tables), expected, rtol=1e-9)
+    return document
+
+
+def test_the_command_writes_a_round_and_says_what_the_file_is_not(home, tmp_path):
+    said = export(home, tmp_path / "last.json")
+    last = require_global_risks(home, tmp_path / "last.json", None)
+    assert last["model"] in said.out
+    for words in ("not a member's personal model", "encoders are not included"):
+        assert words in said.out
+        assert words in " ".join(last["notes"])
+    said = export(home, tmp_path / "new" / "first.json", "--round", "1", "--json").document
+    first = require_global_risks(home, tmp_path / "new" / "first.json", 1)
+    assert (said["round"], said["model"]) == (1, first["model"])
+    assert first["columns"] != last["columns"]
+    assert (first["converged"], last["converged"]) == (False, True)
+    assert "had not converged" in first["notes"][-1]
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "words"),
+    [
+        ("model.safetensors", (), "must end in .json"),
+        ("model.json", ("--round", "99"), "99"),
+        ("model.json", ("--round", "0"), "round 0"),
+        ("model.json", ("--horizon", "3"), "--horizon"),
+        ("member.json", (), "never written over"),
+        ("labs.csv/model.json", (), "cannot write"),
+    ],
+)
+def test_a_refusal_is_one_line_and_writes_nothing(home, name, options, words):
+    before = {path: path.read_bytes() for path in home.glob("*.json")}
+    ended = export(home, home / name, *options)
+    assert ended.code != 0
+    assert words in ended.err
+    assert len(ended.err.splitlines()) == 1
+    assert {path: path.read_bytes() for path in home.glob("*.json")} == before
+
+
+@pytest.mark.integration
+@pytest.mark.slow
+@pytest.mark.parametrize("task", ["risk", "risk-sums", "risk-noise"])
+def test_the_members_of_a_stored_federation_export_the_same_model(tmp_path, task):
+    unpack(tmp_path, TASKS[task])
+    for name in ("north", "south"):
+        assert export(tmp_path / name, tmp_path / f"{name}.json").code == 0
+    assert (tmp_path / "north.json").read_bytes() == (tmp_path / "south.json").read_bytes()
+    require_global_risks(tmp_path / "south", tmp_path / "south.json", None)

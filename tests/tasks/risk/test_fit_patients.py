@@ -1,0 +1,83 @@
+"""How often a patient goes into a fit by descent, under any of its names."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from support.risk.risk_sites import cohorts, sites
+
+from ledgerfed.consensus.secure.rules import BatchStart
+from ledgerfed.node.training.spent import Span, Spent
+from ledgerfed.node.training.sum_task import SumStart, in_doubt
+from ledgerfed.protocol.descent import Descent, Stage
+from ledgerfed.protocol.sums import Sums
+from ledgerfed.tasks.risk.model.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.fit_patients import MOST_FITS, FitPatients
+from ledgerfed.tasks.risk.simulation.sums import Hidden
+
+
+def row(parts: str) -> str:
+    """Return the name of a row without an id, from a letter for each group of predictors and the outcome."""
+    return f"row-{'-'.join(letter * 12 for letter in parts)}-1"
+
+
+def after(*fits: tuple[str, ...]) -> Spent:
+    """Return the journal of a member that had these patients in its fits."""
+    spent = Spent()
+    for number, present in enumerate(fits, 1):
+        spent = spent.plus(FitPatients(present, spent, number).spends())
+    return spent
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        ["P007", "p7", "P07", "p7", "P7", "p007", "P0007"],
+        [*map(row, ("aaaaa", "baaaa", "bbaaa", "bbbaa", "bbbba", "bbbbb", "cbbbb"))],
+        ["P7", "P7", "P7", *[row("aaaaa")] * 4],
+    ],
+)
+def test_a_patient_is_retired_after_its_last_fit_whatever_it_was_called(names):
+    fits = [(name,) for name in names]
+    assert not FitPatients(fits[-2], after(*fits[:-2]), MOST_FITS).retired
+    assert FitPatients(fits[-1], after(*fits[:-1]), MOST_FITS + 1).retired == fits[-1]
+
+
+def test_rows_without_ids_enter_a_refit_and_a_new_one_has_no_uses():
+    old, new = (row("aaaaa"), row("bbbbb")), row("ccccc")
+    assert FitPatients(old, after(old), 2).chosen == old
+    assert FitPatients((old[0], new), after(*[old] * MOST_FITS), MOST_FITS + 1).chosen == (new,)
+
+
+@pytest.fixture(scope="module")
+def member():
+    basis, own = cohorts(*sites(4, 40), nonlinear=False)
+    config = Hidden().configuration(basis, dict(zip("abcd", own, strict=True)))
+    config = replace(config, privacy=replace(config.privacy, shared_units=False))
+
+    def start(fit, stage, spent):
+        sums = Sums(opened=1, descent=Descent(fit, config.hash(), stage, members=(0, 1, 2)))
+        return SumStart(BatchStart(config, config.genesis_model(), sums), (), 0, spent)
+
+    return DescentSums(lambda: own[0], basis, b"secret"), start
+
+
+@pytest.mark.parametrize(("retired", "joins"), [(20, True), (21, False)])
+def test_a_member_with_most_patients_retired_joins_no_refit(member, retired, joins):
+    task, start = member
+    spent = Spent().plus(Span(one, 1, MOST_FITS) for one in task.read().patients[:retired])
+    why = task.lacks(start(MOST_FITS, Stage.DONE, spent))
+    assert why is None if joins else f"21 of 40 units have been in {MOST_FITS} fits" in why
+
+
+def test_a_journal_in_doubt_leaves_the_fit_under_way_and_joins_until_the_limit(member):
+    task, start = member
+
+    def restored(fit, stage):
+        return Spent().plus(in_doubt(start(fit, stage, Spent()).before, task.everything()))
+
+    assert "cannot tell who is in the fit" in task.lacks(start(2, Stage.STEP, restored(2, Stage.STEP)))
+    assert task.summand(start(2, Stage.DONE, restored(2, Stage.STEP))).cases == 40
+    assert task.lacks(start(MOST_FITS - 1, Stage.DONE, restored(MOST_FITS - 1, Stage.DONE))) is None
+    assert "40 of 40 units" in task.lacks(start(MOST_FITS, Stage.DONE, restored(MOST_FITS, Stage.DONE)))
