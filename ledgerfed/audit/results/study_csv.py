@@ -10,13 +10,9 @@ import io
 import re
 from collections.abc import Sequence
 from itertools import count
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 from ledgerfed.display.text import in_cell
-
-if TYPE_CHECKING:
-    from ledgerfed.audit.results.study import Shown
-    from ledgerfed.audit.results.value import Table
 
 _LONGEST: Final = 60
 """Letters of a file's name; at four bytes each, every file system takes them."""
@@ -24,7 +20,17 @@ _DEVICES: Final = {"con", "prn", "aux", "nul", *(f"{port}{k}" for port in ("com"
 """Names that Windows keeps for devices, whatever ending follows."""
 
 
-def csv_of(shown: Table | Shown) -> str:
+class Tabular(Protocol):
+    """Rows under a header."""
+
+    @property
+    def header(self) -> Sequence[str]: ...
+
+    @property
+    def rows(self) -> Sequence[Sequence[object]]: ...
+
+
+def csv_of(shown: Tabular) -> str:
     """Return header and rows as RFC 4180 has them, with all digits; a cell without a figure is empty."""
     text = io.StringIO(newline="")
     csv.writer(text).writerows(
