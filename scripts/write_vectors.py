@@ -65,7 +65,7 @@ from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.transition import (
     Abort,
     Certify,
@@ -987,7 +987,9 @@ def study_vectors() -> dict[str, Any]:
         return SignedAnswer(said, sign(member, said))
 
     signed = SignedProposal(proposal, sign(0, proposal))
-    approvals = tuple(answer(member, 1, Stance.APPROVE, stake=Stake(64 << member)) for member in (0, 2))
+    approvals = tuple(
+        answer(member, 1, Stance.APPROVE, stake=DeclaredSize(64 << member)) for member in (0, 2)
+    )
     contract = keccak(b"study")[-20:]
     start = Start(
         proposal=proposal.hash(), approvals=approvals, contract=contract, block=9, time=1_750_000_090

@@ -20,7 +20,7 @@ from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import REAL, Ask, Progress, Stake, progress_of
+from ledgerfed.protocol.totals import REAL, Ask, DeclaredSize, Progress, progress_of
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.rows import rows_of
 
@@ -64,7 +64,7 @@ class Run:
 
 def configuration_of(plan: AnalysisPlan, sizes: list[int]) -> FederationConfig:
     """Return a federation of members with these sizes."""
-    stakes, task = [*map(Stake, sizes)], TaskId(STATISTICS, "1")
+    stakes, task = [*map(DeclaredSize, sizes)], TaskId(STATISTICS, "1")
     return sum_configuration(name="study", basis=plan.to_bytes(), task=task, stakes=stakes, hidden=True)
 
 

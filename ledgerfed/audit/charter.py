@@ -2,8 +2,8 @@
 
 Rules:
 - the charter is the blob that the configuration names, so the study's transcript begins with it;
-- its members, name, task and stakes are those with which the contract began, and a network's first sizes
-  follow from the stakes (`protocol.sizes`);
+- its members, name, task and declared sizes are those with which the contract began, and a network's first
+  sizes follow from the declared sizes (`protocol.sizes`);
 - its plan and privacy mode are those of the signed settings (`audit.approved`);
 - the contract began as its own owner, and until a quorum names another, only a quorum changes it;
 - later answers are founding members' own, but no certificate covers them: an exporter can leave one out.

@@ -38,7 +38,7 @@ class NetworkMemberFigures:
 def member_figures(
     epochs: Sequence[Epoch], configs: Mapping[bytes, FederationConfig], manifests: Sequence[Manifest]
 ) -> Iterator[NetworkMemberFigures]:
-    """Yield the figures of each registry index; none under rules that know neither sizes nor news."""
+    """Yield the figures of each registry index; none under rules that know neither sizes nor novelty."""
     known = [(epoch, configs[epoch.config_hash]) for epoch in epochs if epoch.config_hash in configs]
     if not any(config.gates.step_memory or _training(config).sizes for _, config in known):
         return

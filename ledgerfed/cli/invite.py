@@ -41,7 +41,7 @@ def invite(
     Example: ledgerfed invite west --new-key --door south.example:9101
     # As a partner, invite a member that has lost its key
     """
-    from ledgerfed.membership.invitees import GuestBook
+    from ledgerfed.membership.invitees import Invitees
     from ledgerfed.node.runtime.members.inviting import invite_partners
     from ledgerfed.node.runtime.members.leaving import studies_of
     from ledgerfed.node.runtime.storage.task_files import task_name_in
@@ -52,7 +52,7 @@ def invite(
         directory, file, names, again=again, new_key=new_key, door=door, one_port=one_port
     )
     lines = {name: f"ledgerfed join {invitation.to_text()}" for name, invitation in invitations.items()}
-    guests = GuestBook(directory).read()
+    guests = Invitees(directory).read()
     for name in names:
         if guests[name].approved and guests[name].replaces is None:
             say(f"{name} has joined already; another partner needs a name of its own, a lost key --new-key.")

@@ -38,12 +38,12 @@ def approve(
     """
     from ledgerfed.membership.ballot_box import in_words
     from ledgerfed.membership.invitation import fingerprint
-    from ledgerfed.membership.invitees import GuestBook
+    from ledgerfed.membership.invitees import Invitees
     from ledgerfed.node.runtime.members.admission import approve_partners
 
     compare = (lambda *_: None) if yes or key else _compare
     votes = approve_partners(directory, file, names or [], compare, _tell_waiting, key=key, tell=say)
-    guests = GuestBook(directory).read()
+    guests = Invitees(directory).read()
     shown = {
         "partner": list(guests),
         "key": [fingerprint(g.address) if g.address else "has not asked yet" for g in guests.values()],

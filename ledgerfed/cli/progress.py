@@ -128,7 +128,7 @@ def step_reporter(
 
 def given_up(heard: Collection[int], names: Mapping[int, str]) -> str:
     """Return what members hear of a round that was given up: nothing is lost but the time."""
-    if not heard:  # so end rounds without news when a member joins or leaves
+    if not heard:  # so end rounds without new data when a member joins or leaves
         return "nobody had sent anything yet, as there was nothing new; the round begins anew"
     silent = ", ".join(name for index, name in names.items() if index not in heard)
     from_whom = f" (nothing came from {silent})" if silent else ""

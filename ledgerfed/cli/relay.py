@@ -19,11 +19,12 @@ from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.node.runtime.storage.directory import listening, own_signer
+from ledgerfed.released import keep_released
 from ledgerfed.sdk.keywords import BIND_HELP, CERTIFICATE_HELP, CERTIFICATE_KEY_HELP
 from ledgerfed.transport.peer import peer_url
 from ledgerfed.transport.tunnel.address import is_one_port
 
-LOOK_SECONDS: Final = 2.0
+POLL_SECONDS: Final = 2.0
 DEFAULT_RELAY: Final = Path("ledgerfed-relay")
 
 
@@ -85,4 +86,7 @@ def relay(
             if told != found:
                 tell("members", found, members=len(trusted))
                 told = found
-            time.sleep(LOOK_SECONDS)
+            time.sleep(POLL_SECONDS)
+
+
+keep_released(__name__)

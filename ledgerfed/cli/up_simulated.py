@@ -33,7 +33,7 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.invitees import GuestBook, invited
+from ledgerfed.membership.invitees import Invitees, invited
 from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.node.runtime.members.inviting import founders_url
@@ -41,6 +41,7 @@ from ledgerfed.node.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.node.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.protocol.task import IMPLIED
+from ledgerfed.released import keep_released
 from ledgerfed.store.directory_version import require_known
 from ledgerfed.tasks.forecast.first_settings import decide
 from ledgerfed.tasks.forecast.settings import Decisions
@@ -48,7 +49,7 @@ from ledgerfed.tasks.forecast.table_extent import SHRUNK
 
 MOST_PROCESSES: Final = 16
 """Each takes about 150 MB; `ledgerfed simulate` tries as many members as you like within one process."""
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 END_SECONDS: Final = 20.0
 DECISIONS: Final = "federation.toml"
 TIME: Final = "time"
@@ -117,7 +118,7 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
     if not (home / DECISIONS).exists():
         _decide(tables, found, home)
     founder = read_founder(home / DECISIONS)
-    book = GuestBook(home / names[0])
+    book = Invitees(home / names[0])
     said: queue.Queue[tuple[str, dict[str, Any] | None]] = queue.Queue()
     with until_told() as stop, ExitStack() as stack:
         for name, command in _commands(home, names, founder, book).items():
@@ -155,7 +156,7 @@ def _decide(tables: Tables, found: Survey, home: Path) -> None:
 
 
 def _commands(
-    home: Path, names: tuple[str, ...], founder: Founder, book: GuestBook
+    home: Path, names: tuple[str, ...], founder: Founder, book: Invitees
 ) -> Mapping[str, list[str]]:
     """Return what each member runs: the founder `up`, others `join`, and later `up` too."""
     signer = own_signer(home / names[0])
@@ -208,7 +209,7 @@ def _watch(
     running: set[str],
     said: queue.Queue[tuple[str, dict[str, Any] | None]],
     tables: Tables,
-    book: GuestBook,
+    book: Invitees,
     stop: threading.Event,
     *,
     as_json: bool,
@@ -222,7 +223,7 @@ def _watch(
         if stop.is_set():
             raise KeyboardInterrupt
         try:
-            name, line = said.get(timeout=LOOK_SECONDS)
+            name, line = said.get(timeout=POLL_SECONDS)
         except queue.Empty:
             for guest, known in book.read().items():
                 if known.address is not None and not known.approved:
@@ -232,7 +233,7 @@ def _watch(
                 try:
                     tables.write()
                     changed = now
-                except LedgerFedError as error:  # half written, perhaps: the next look tries again
+                except LedgerFedError as error:  # half written, perhaps: the next poll tries again
                     _tell(tables.names[0], {"event": "old rows", "detail": str(error)}, as_json=as_json)
             continue
         if line is None:
@@ -250,3 +251,6 @@ def _tell(name: str, line: Mapping[str, Any], *, as_json: bool) -> None:
     elif line.get("event") in _SHOWN:
         when = f"round {line['round']}: " if line.get("round") else ""
         say(f"{name}  {when}{line.get('detail', '')}")
+
+
+keep_released(__name__)

@@ -26,8 +26,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "cli.init": {
         "cli.progress": "Teller=TerminalReporter",
         "compat.python.cli_options": "network_options",
-        "membership.first_names": "COMMON",
         "data.series.frequency": "DAY WEEK",
+        "membership.first_names": "COMMON",
         "tasks.forecast.first_settings": "FEWEST_PEOPLE PEOPLE decide horizon",
     },
     "cli.join": {
@@ -37,6 +37,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "cli.options": {"compat.python.cli_options": "Country Family Query listed"},
     "cli.progress": {"cli.progress": "Teller=TerminalReporter step_teller=step_reporter"},
+    "cli.relay": {"cli.relay": "LOOK_SECONDS=POLL_SECONDS"},
+    "cli.up_simulated": {"cli.up_simulated": "LOOK_SECONDS=POLL_SECONDS"},
     "compat.python.node": {"compat.python.node_bench": "Workbench forecast"},
     "consensus.information.sums": {"consensus.information.sums": "FORECAST=LEAST_SQUARES"},
     "consensus.newton.noisy_sums": {"consensus.newton.noisy_sums": "NOISY_RISK=NOISY_STEPS"},
@@ -62,6 +64,12 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "data.regression.basis": "AGE ANY HELD OBSERVED STANDARD ChannelTerm fourier masked",
         "data.regression.information": "RIDGE",
     },
+    "data.series": {
+        "data.series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
+        "data.series.standardise": "TARGET channel_column",
+    },
+    "data.tables.member": {"data.tables.source": "Source"},
+    "data.tables.public_holidays": {"data.tables.countries": "require_country"},
     "ledger": {
         "compat.python.deployment": "deploy",
         "compat.python.gateway": "LedgerGateway Terms",
@@ -76,7 +84,16 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "protocol.outbox": "OutboxEntry OutboxRow=OutboxEntry OutboxState OutboxStore",
         "protocol.replay.events": "BlockHeader",
     },
+    "membership.announcements": {
+        "membership.announcements": "BULLETIN=ANNOUNCEMENT Bulletin=FileAnnouncement"
+    },
     "membership.defaults": {"tasks.forecast.defaults": "configuration forecast_privacy BATCHES"},
+    "membership.endpoint_note": {
+        "membership.endpoint_note": (
+            "DoorNote=EndpointNote read_door_note=read_endpoint_note write_door_note=write_endpoint_note"
+        ),
+    },
+    "membership.endpoint_notices": {"membership.endpoint_notices": "DoorNotice=EndpointNotice"},
     "membership.epochs": {
         "compat.python.seating": "Seating with_members",
         "membership.defaults": "fewest_updates hostile_bound",
@@ -86,6 +103,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.risk.defaults": "fewest_steps",
         "tasks.risk.noise_defaults": "fewest_noisy",
     },
+    "membership.invitation": {"membership.invitation": "Door=JoinEndpoint"},
+    "membership.invitees": {"membership.invitees": "Guest=Invitee GuestBook=Invitees"},
     "membership.owner_limits": {"compat.python.membership": "imposed"},
     "membership.settings": {
         "membership.settings": "Terms=Settings",
@@ -93,9 +112,6 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "membership.settings_file": {"membership.founder_file": "NO_TABLE"},
     "membership.table_options": {"compat.python.founding": "checked_source"},
-    "tasks.forecast.families": {"tasks.forecast.families.family": "Iterated family_names"},
-    "transport": {"compat.python.network": "Fault deliver"},
-    "transport.zenoh_transport": {"transport.lanes": "ANSWERERS MAX_AT_ONCE"},
     "node": {
         "node.rounds": (
             "FederationFile NodeAgent NodeService Ports Progress Reading TrainingContext UpdateMaker "
@@ -106,32 +122,53 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.model.training.local": "Reading",
         "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update",
     },
+    "node.rounds.anchoring": {"node.rounds.anchoring": "LOOK_SECONDS=POLL_SECONDS"},
     "node.rounds.context": {
         "node.rounds.fetching": "MAX_FETCHED_BYTES",
         "node.rounds.reporting": "EVER",
         "node.rounds.signing": "SilentError",
         "protocol.update": "Exchange",
     },
+    "node.rounds.poll_schedule": {
+        "node.rounds.poll_schedule": "LOOKS_A_BLOCK=POLLS_A_BLOCK Looks=PollSchedule"
+    },
+    "node.rounds.round_trigger": {"node.rounds.round_trigger": "News=NewData"},
     "node.rounds.trainer": {
         "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update"
     },
-    "store.indexer": {"store.indexer.finality": "parse_finality=Finality.from_text"},
+    "node.runtime.chain.access": {"node.runtime.chain.access": "LOOK_SECONDS=POLL_SECONDS"},
     "node.runtime.chain.move": {"node.runtime.chain.move": "Cast=HostVote"},
-    "node.runtime.founding": {"membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS"},
+    "node.runtime.chain.recovery": {"node.runtime.chain.recovery": "LOOK_SECONDS=POLL_SECONDS"},
+    "node.runtime.founding": {
+        "membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS",
+        "node.runtime.founding": "LOOK_SECONDS=POLL_SECONDS",
+    },
     "node.runtime.health.standing": {"node.runtime.health.standing": "Standing=LedgerSummary"},
-    "node.runtime.health.state_reporter": {"node.runtime.health.state_reporter": "Condition=StateReporter"},
+    "node.runtime.health.state_reporter": {
+        "node.runtime.health.state_reporter": "Condition=StateReporter LOOK_SECONDS=POLL_SECONDS"
+    },
     "node.runtime.health.weak_points": {"node.runtime.health.weak_points": "Layout=Dependencies"},
+    "node.runtime.members.admission": {"node.runtime.members.admission": "LOOK_SECONDS=POLL_SECONDS"},
     "node.runtime.members.file_follower": {"node.runtime.members.file_follower": "FileKeeper=FileFollower"},
     "node.runtime.members.governance": {"node.runtime.members.governance": "Moved=ChangeOutcome"},
-    "node.runtime.members.node_endpoint": {"node.runtime.members.node_endpoint": "Doorkeeper=NodeDoor"},
+    "node.runtime.members.inviting": {
+        "node.runtime.members.inviting": (
+            "DOOR_PORT=ENDPOINT_PORT OTHER_DOORS=OTHER_ENDPOINTS door_address=endpoint_address "
+            "pinned_door=pinned_endpoint"
+        )
+    },
+    "node.runtime.members.join_endpoint": {
+        "node.runtime.members.join_endpoint": (
+            "LOOK_SECONDS=POLL_SECONDS door_duty=endpoint_duty founders_door=founders_endpoint"
+        ),
+    },
+    "node.runtime.members.node_endpoint": {
+        "node.runtime.members.node_endpoint": "Doorkeeper=NodeEndpoint LOOK_SECONDS=POLL_SECONDS"
+    },
     "node.runtime.node": {"tasks.risk.node": "BATCHES"},
     "node.runtime.node_setup": {"compat.python.equipment": "Equipment"},
     "node.runtime.progress": {"tasks.forecast.own_table": "tell_table"},
     "node.runtime.running": {"node.runtime.running": "Look=DutyStep"},
-    "data.series": {
-        "data.series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
-        "data.series.standardise": "TARGET channel_column",
-    },
     "node.simulation.dry_run": {
         "node.simulation.shards": "MemoryShards",
         "tasks.forecast.simulation.dry_run": "DryRun",
@@ -140,8 +177,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.simulation.nodes": "Member simulated_nodes",
         "tasks.network.simulation.nodes": "NetworkMember",
     },
-    "data.tables.member": {"data.tables.source": "Source"},
-    "data.tables.public_holidays": {"data.tables.countries": "require_country"},
+    "sdk.functions": {"sdk.functions": "LOOK_SECONDS=POLL_SECONDS"},
+    "store.indexer": {"store.indexer.finality": "parse_finality=Finality.from_text"},
+    "tasks.forecast.families": {"tasks.forecast.families.family": "Iterated family_names"},
     "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
     "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
     "tasks.forecast.table_extent": {"tasks.forecast.table_extent": "Seen=TableHistory"},
@@ -149,6 +187,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "tasks.risk.due": {"tasks.risk.due": "Standing=FitStatus standing=fit_status"},
     "tasks.transformer.forecast": {"tasks.transformer.forecast": "keeper=recorder"},
     "tasks.transformer.risk": {"tasks.transformer.risk": "keeper=recorder"},
+    "transport": {"compat.python.network": "Fault deliver"},
+    "transport.stalls": {"transport.stalls": "LOOK_SECONDS=POLL_SECONDS"},
+    "transport.zenoh_transport": {"transport.lanes": "ANSWERERS MAX_AT_ONCE"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""
 RENAMED: Final = {

@@ -61,7 +61,7 @@ from ledgerfed.protocol.outbox import OutboxEntry, OutboxState, OutboxStore
 RECEIPT_TIMEOUT = 60.0
 POLL_INTERVAL = 0.05
 BLOCK_WAIT = 1.0
-"""The longest wait for the news of a block."""
+"""The longest wait for word of a block."""
 _OF_EPOCHS = (TransactionKind.PROPOSE, TransactionKind.PROPOSE_BY_QUORUM, TransactionKind.OPEN_EPOCH)
 _OF_A_HISTORY = (
     TransactionKind.SEAL,
@@ -294,7 +294,7 @@ class Outbox:
 
     def _follow(self, signer: Signer, entry: OutboxEntry) -> MinedTransaction:
         begun = self._clock()
-        while (entry := self._look(signer, entry)).state == OutboxState.SENT:
+        while (entry := self._poll_once(signer, entry)).state == OutboxState.SENT:
             if (waited := self._clock() - begun) >= self._receipt_timeout:
                 raise WaitTimeoutError(
                     f"{_named(entry)} is not mined after {self._receipt_timeout:g} s (transaction "
@@ -313,7 +313,7 @@ class Outbox:
             pause = 0.0
         self._sleep(pause)
 
-    def _look(self, signer: Signer, entry: OutboxEntry) -> OutboxEntry:
+    def _poll_once(self, signer: Signer, entry: OutboxEntry) -> OutboxEntry:
         """Read an entry again, which another thread of the same sender may have changed, and update it."""
         with self._store.exclusive(entry.chain_id, entry.sender):
             key = (entry.chain_id, entry.contract, entry.round_number, entry.kind, entry.sender)

@@ -19,18 +19,18 @@ class Pace:
     def __init__(self, shortest: float) -> None:
         self._shortest = shortest
         self._heads: deque[tuple[int, float]] = deque(maxlen=_SIGHTINGS)
-        self._looked = 0.0
+        self._polled = 0.0
 
     def saw(self, head: int, now: float) -> None:
-        """Note a look, and the number of the newest block that it found."""
-        self._looked = now
+        """Note a poll, and the number of the newest block that it found."""
+        self._polled = now
         if self._heads and head < self._heads[-1][0]:
             self._heads.clear()
         if not self._heads or head > self._heads[-1][0]:
             self._heads.append((head, now))
 
     def pause(self, now: float) -> float:
-        """Return the seconds until the next look is due, 0 if it is.
+        """Return the seconds until the next poll is due, 0 if it is.
 
         While no block comes, each pause is as long as all since the last block together.
         """
@@ -38,5 +38,5 @@ class Pace:
             return 0.0
         (first, began), (last, found) = self._heads[0], self._heads[-1]
         usual = (found - began) / (last - first) if last > first else 0.0
-        between = max(self._shortest, min(max(usual, self._looked - found), LONGEST_PAUSE))
-        return max(0.0, self._looked + between - now)
+        between = max(self._shortest, min(max(usual, self._polled - found), LONGEST_PAUSE))
+        return max(0.0, self._polled + between - now)

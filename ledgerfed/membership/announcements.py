@@ -1,7 +1,7 @@
 """What nodes tell each other about the members, and how much of it a node believes (ADR 68).
 
 Rules:
-- addresses and rules come from the chain. A bulletin only fills in what a federation file lacks;
+- addresses and rules come from the chain. An announcement only fills in what a federation file lacks;
 - a name that a node knows never changes. It takes a new one from f + 1 validators, else from the owner. Where
   f + 1 validators know none, it takes the member's own word. Two present members never share a name;
 - a TLS pass is signed by its member, so it is taken from anybody;
@@ -22,10 +22,11 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, MemberIndex, Signature
 from ledgerfed.protocol.quorum import corroborated, one_honest
 from ledgerfed.protocol.typed_data import typed_digest
+from ledgerfed.released import keep_released
 from ledgerfed.transport import Peer
 from ledgerfed.transport.in_process import ASIDE
 
-BULLETIN: Final = f"{ASIDE}bulletin"
+ANNOUNCEMENT: Final = f"{ASIDE}bulletin"
 """The topic on which they are published."""
 HANDOVER_TYPE: Final = b"Handover(bytes32 transcript)"
 
@@ -40,7 +41,7 @@ class Handover(Record):
 
 
 @dataclass(frozen=True, slots=True)
-class Bulletin(Document):
+class FileAnnouncement(Document):
     """A node's federation file, the number of the file's epoch, and the handovers that the node holds."""
 
     epoch: int
@@ -110,10 +111,11 @@ def with_peer(file: FederationFile, index: int, peer: Peer) -> FederationFile:
     return replace(file, members=(*file.members[:index], peer, *file.members[index + 1 :]))
 
 
-def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Bulletin | None:
-    """Return a bulletin of the newest epoch on which f + 1 validators agree, or two of three; or None.
+def agreed_on(file: FederationFile, told: Mapping[int, FileAnnouncement]) -> FileAnnouncement | None:
+    """Return an announcement of the newest epoch on which f + 1 validators agree, or two of three; or None.
 
-    It is for who has no chain to ask, as a relay. `told` are the newest bulletins by their senders' index.
+    It is for who has no chain to ask, as a relay. `told` are the newest announcements by their senders'
+    index.
     """
     epochs = {
         sender: (said.epoch, said.file.config.hash(), said.file.addresses)
@@ -122,3 +124,6 @@ def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Bulletin | 
     }
     newest = max(corroborated(file.config.committee).agreed(epochs.items()), default=None)
     return next((told[sender] for sender, epoch in epochs.items() if epoch == newest), None)
+
+
+keep_released(__name__)

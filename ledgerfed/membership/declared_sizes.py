@@ -1,12 +1,12 @@
-"""The members' stakes on the schemes `sum` and `vector`: their public sizes, from joining to leaving.
+"""The members' declared sizes on the schemes `sum` and `vector`, which are public, from joining to leaving.
 
 Rules:
-- a founding member states its stake when it asks to join, and the founder copies it into the roster;
+- a founding member states its declared size when it asks to join, and the founder copies it into the roster;
   In a network it may state none; `protocol.sizes` says which sizes are agreed, and the file keeps the stated;
 - a later member has size 0, since a sum with one more member would show that member by difference. In a
   network a quorum can then vote for any size, and the owner alone for none (`membership.network_sizes`);
 - a member that leaves gets size 0, and keeps what it has said on a restart;
-- a member with a new key keeps its stake.
+- a member with a new key keeps its declared size.
 
 Internal: it may change in any release.
 """
@@ -23,30 +23,30 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.sizes import founding_sizes, listed
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.transport import Peer
 
-IN_NO_SUM: Final = Stake(0)
+IN_NO_SUM: Final = DeclaredSize(0)
 
 
 @dataclass(frozen=True, slots=True)
-class FixedStake(Record):
+class FixedSize(Record):
     """What an invitee hears once sizes are fixed: the `configuration` in force, and its `stake` there."""
 
     configuration: FederationConfig
-    stake: Stake
+    stake: DeclaredSize
 
     @classmethod
-    def of(cls, file: FederationFile | None, name: str) -> FixedStake | None:
+    def of(cls, file: FederationFile | None, name: str) -> FixedSize | None:
         """Return it for the invitee of a name; None before the founding, and where nobody has a size."""
         if file is None or not (file.config.roster or agreed_sizes(file.config)):
             return None
-        return cls(file.config, stake_at(file.config, file.places.get(name)))
+        return cls(file.config, size_at(file.config, file.places.get(name)))
 
 
-def stake_at(config: FederationConfig, index: int | None) -> Stake:
-    """Return the stake at a registry index; who has no place in the roster is in no sum."""
-    stakes = config.roster or (*map(Stake, agreed_sizes(config)),)
+def size_at(config: FederationConfig, index: int | None) -> DeclaredSize:
+    """Return the declared size at a registry index; who has no place in the roster is in no sum."""
+    stakes = config.roster or (*map(DeclaredSize, agreed_sizes(config)),)
     return IN_NO_SUM if index is None or index >= len(stakes) else stakes[index]
 
 
@@ -56,9 +56,9 @@ def agreed_sizes(config: FederationConfig) -> tuple[int, ...]:
 
 
 def with_roster(
-    config: FederationConfig, stakes: Iterable[Stake], committee: tuple[int, ...]
+    config: FederationConfig, stakes: Iterable[DeclaredSize], committee: tuple[int, ...]
 ) -> FederationConfig:
-    """Return the configuration with these stakes and this committee; a sum waits for all who have a size."""
+    """Return the configuration with these sizes and this committee; a sum waits for all who have a size."""
     roster = tuple(stakes)
     summands = sum(stake.size > 0 for stake in roster)
     return replace(config, roster=roster, min_updates=summands, committee=committee)
@@ -71,7 +71,7 @@ def with_sizes(config: FederationConfig, sizes: Sequence[int]) -> FederationConf
 
 
 def founding_roster(config: FederationConfig, members: Sequence[Peer]) -> FederationConfig:
-    """Return a planned configuration with the stakes that the founding members have stated, if it has any.
+    """Return a planned configuration with the sizes that the founding members have declared, if it has any.
 
     Raises:
         ConfigurationError: a member of a sum has stated none.
@@ -90,19 +90,19 @@ def founding_roster(config: FederationConfig, members: Sequence[Peer]) -> Federa
 
 
 def as_filed(config: FederationConfig, peer: Peer) -> Peer:
-    """Return a founding member's row of the federation file; only a network's keeps the stated stake."""
+    """Return a founding member's row of the federation file; only a network's keeps the declared size."""
     return replace(peer, stake=None) if config.training is None else peer
 
 
-def stakes_among(config: FederationConfig, members: Sequence[bytes]) -> tuple[Stake, ...]:
-    """Return the stakes of an epoch with these addresses by registry index."""
-    stakes = (stake_at(config, index) for index in range(len(members)))
+def sizes_among(config: FederationConfig, members: Sequence[bytes]) -> tuple[DeclaredSize, ...]:
+    """Return the declared sizes of an epoch with these addresses by registry index."""
+    stakes = (size_at(config, index) for index in range(len(members)))
     pairs = zip(stakes, members, strict=True)
     return tuple(replace(stake, size=0) if address == VACANT else stake for stake, address in pairs)
 
 
-def stake_in_words(stake: Stake) -> str:
-    """Return a stake as those read it who admit its member."""
+def size_in_words(stake: DeclaredSize) -> str:
+    """Return a declared size as those read it who admit its member."""
     return f"the size {stake.size}{', and allows a restart without it' if stake.allows_restart else ''}"
 
 
@@ -114,8 +114,8 @@ def sizes_in_words(config: FederationConfig, names: Sequence[str]) -> str:
     )
 
 
-def own_stake_in_words(stake: Stake, *, of_network: bool = False) -> str:
-    """Return what a member is told of its own stake."""
+def own_size_in_words(stake: DeclaredSize, *, of_network: bool = False) -> str:
+    """Return what a member is told of its own declared size."""
     if of_network:
         return (
             f"you state the size {stake.size:,}, which all members and auditors see: up to so many of your "
@@ -134,10 +134,10 @@ def own_stake_in_words(stake: Stake, *, of_network: bool = False) -> str:
     return f"your size is {stake.size}: all members and auditors see this bound on your rows; {leaving}"
 
 
-def require_as_stated(stated: Stake, found: Stake, federation: str) -> None:
-    """Raise ConfigurationError if a roster has a member with another stake than it has stated."""
+def require_as_stated(stated: DeclaredSize, found: DeclaredSize, federation: str) -> None:
+    """Raise ConfigurationError if a roster has a member with another declared size than it has stated."""
     if found.size and found != stated:
         raise ConfigurationError(
-            f"the roster of {federation!r} has you with {stake_in_words(found)}, and you stated "
-            f"{stake_in_words(stated)}. Nothing was sent; repeat the command if you agree"
+            f"the roster of {federation!r} has you with {size_in_words(found)}, and you stated "
+            f"{size_in_words(stated)}. Nothing was sent; repeat the command if you agree"
         )

@@ -1,4 +1,4 @@
-"""What a member needs to invite others: the terms that it was told, and its door's address."""
+"""What a member needs to invite others: the terms that it was told, and its join endpoint's address."""
 
 from __future__ import annotations
 
@@ -13,12 +13,13 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.task import settings_class
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.task import task_in_settings
+from ledgerfed.released import keep_released
 
 FILE: Final = "door.json"
 
 
 @dataclass(frozen=True, slots=True)
-class DoorNote:
+class EndpointNote:
     """`decisions` and `chain`, the chain's URLs, are what every newcomer may be told.
 
     `door` is the HOST:PORT at which newcomers ask this member, or the URL of its one port; None for the
@@ -38,7 +39,7 @@ class DoorNote:
         return told | {"door": self.door, "inviter": inviter}
 
     @classmethod
-    def from_bytes(cls, data: bytes, task: str | None = None) -> DoorNote:
+    def from_bytes(cls, data: bytes, task: str | None = None) -> EndpointNote:
         """Read the JSON object; InvalidValueError: it is malformed, or of another `task` than is named."""
         try:
             found = json.loads(data)
@@ -51,10 +52,10 @@ class DoorNote:
             raise InvalidValueError(f"these are no terms of a federation: {error!r:.200}") from error
 
 
-def read_door_note(home: Path) -> DoorNote | None:
+def read_endpoint_note(home: Path) -> EndpointNote | None:
     """Return the note in a node's directory; None in a new one, and in one of an earlier release."""
     try:
-        return DoorNote.from_bytes((home / FILE).read_bytes())
+        return EndpointNote.from_bytes((home / FILE).read_bytes())
     except FileNotFoundError:
         return None
     except InvalidValueError as error:
@@ -63,6 +64,9 @@ def read_door_note(home: Path) -> DoorNote | None:
         ) from error
 
 
-def write_door_note(home: Path, note: DoorNote) -> None:
+def write_endpoint_note(home: Path, note: EndpointNote) -> None:
     """Keep a note, for its owner alone: a URL that the founder names to partners may hold a key."""
     write_whole(home / FILE, json.dumps(note.document(), indent=1).encode(), private=True)
+
+
+keep_released(__name__)

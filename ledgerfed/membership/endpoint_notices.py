@@ -1,12 +1,13 @@
-"""What members tell each other of their doors, so that an invitation outlasts the node that made it.
+"""What members tell each other of their join endpoints, so that an invitation outlasts the node that made it.
 
 Rules:
-- a notice has the URL of a member's door and all of its open invitations, and replaces its earlier notice:
-  so a revoked invitation is void at every door that has heard the inviter since;
-- it holds no secret, only the hash of each invitation's token (`Invitation.token`), which the guest shows
+- a notice has the URL of a member's join endpoint and all of its open invitations, and replaces its earlier
+  notice: so a revoked invitation is void at every join endpoint that has heard the inviter since;
+- it holds no secret, only the hash of each invitation's token (`Invitation.token`), which the invitee shows
   over pinned TLS;
 - a notice counts while its sender is a member;
-- such an invitation lets a guest ask, as at the inviter's door. Whoever keeps the door still has to approve.
+- such an invitation lets an invitee ask, as at the inviter's join endpoint. Whoever keeps the join endpoint
+  still has to approve.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from typing import Any, Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.released import keep_released
 from ledgerfed.transport.peer import MAX_URL
 
 FILE: Final = "doors.json"
@@ -35,7 +37,7 @@ class Expected:
 
 
 @dataclass(frozen=True, slots=True)
-class DoorNotice:
+class EndpointNotice:
     """A member's `door` as a pinned URL, empty if it keeps none for others; and whom it expects, by name."""
 
     door: str = ""
@@ -50,7 +52,7 @@ class DoorNotice:
         return {"door": self.door, "expected": rows}
 
     @classmethod
-    def from_document(cls, document: Any) -> DoorNotice:
+    def from_document(cls, document: Any) -> EndpointNotice:
         """Read the JSON object; InvalidValueError: it is malformed."""
         try:
             door, rows = document["door"], document["expected"].items()
@@ -65,7 +67,7 @@ class DoorNotice:
         return cls(door, expected)
 
     @classmethod
-    def from_bytes(cls, data: bytes) -> DoorNotice:
+    def from_bytes(cls, data: bytes) -> EndpointNotice:
         """Read a member's message; InvalidValueError: it is malformed."""
         try:
             return cls.from_document(json.loads(data[:MAX_BYTES]))
@@ -73,11 +75,13 @@ class DoorNotice:
             raise InvalidValueError(f"this is no notice of a join endpoint: {error!s:.200}") from error
 
 
-def read_notices(home: Path, members: Collection[bytes]) -> dict[bytes, DoorNotice]:
+def read_notices(home: Path, members: Collection[bytes]) -> dict[bytes, EndpointNotice]:
     """Return the newest notice of each of these `members` that has sent one, by its address."""
     try:
         rows = json.loads((home / FILE).read_bytes()).items()
-        notices = {from_hex("a member", sender, 20): DoorNotice.from_document(row) for sender, row in rows}
+        notices = {
+            from_hex("a member", sender, 20): EndpointNotice.from_document(row) for sender, row in rows
+        }
     except FileNotFoundError:
         return {}
     except (ValueError, AttributeError, InvalidValueError) as error:
@@ -87,7 +91,7 @@ def read_notices(home: Path, members: Collection[bytes]) -> dict[bytes, DoorNoti
     return {sender: notice for sender, notice in notices.items() if sender in members}
 
 
-def write_notices(home: Path, notices: Mapping[bytes, DoorNotice]) -> None:
+def write_notices(home: Path, notices: Mapping[bytes, EndpointNotice]) -> None:
     """Keep the members' notices."""
     rows = {to_hex(sender): notice.document() for sender, notice in notices.items()}
     write_whole(home / FILE, json.dumps(rows, indent=1).encode(), private=True)
@@ -95,3 +99,6 @@ def write_notices(home: Path, notices: Mapping[bytes, DoorNotice]) -> None:
 
 def _address(text: object) -> bytes | None:
     return None if text is None else from_hex("a lost key", text, 20)
+
+
+keep_released(__name__)

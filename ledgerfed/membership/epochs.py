@@ -5,8 +5,8 @@ Rules:
 - with secure sums, up to seven members are all holders. Among more the committee keeps its size, and the
   least number of members in a sum never falls by itself;
 - two or three members name rules 7, and keep them if more join. Their secure sums have all of them;
-- under the scheme `sum` stakes follow `membership.declared_sizes`, and f stays below half the members in a
-  sum;
+- under the scheme `sum` declared sizes follow `membership.declared_sizes`, and f stays below half the members
+  in a sum;
 - a member of a network that leaves loses its agreed size, and a new key keeps it;
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
@@ -22,7 +22,7 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
-from ledgerfed.membership.declared_sizes import agreed_sizes, stakes_among, with_roster, with_sizes
+from ledgerfed.membership.declared_sizes import agreed_sizes, sizes_among, with_roster, with_sizes
 from ledgerfed.membership.defaults import MAX_COMMITTEE, rules_among
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_defaults import HOLDERS
@@ -43,7 +43,7 @@ def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationCon
     committee = present[: _seats(config, len(present))]
     config = replace(config, rules=config.rules or rules_among(len(present)))
     if config.roster:
-        stakes = stakes_among(config, members)
+        stakes = sizes_among(config, members)
         return with_roster(config, stakes, committee[: _most_seats(sum(stake.size > 0 for stake in stakes))])
     if sizes := agreed_sizes(config):
         config = with_sizes(config, [size * (index in present) for index, size in enumerate(sizes)])
@@ -159,7 +159,7 @@ def with_newcomer(file: FederationFile, peer: Peer) -> FederationFile:
     if not is_picked:
         config = resized(config, members)
     elif config.roster:
-        config = with_roster(config, stakes_among(config, members), committee)
+        config = with_roster(config, sizes_among(config, members), committee)
     return replace(file, configuration=config, members=(*file.members, replace(peer, stake=None)))
 
 

@@ -208,7 +208,7 @@ class Founder:
 
     @property
     def is_one_port(self) -> bool:
-        """Whether door, chain and links share the port of the address."""
+        """Whether join endpoint, chain and links share the port of the address."""
         return self.ports.ports == ONE or (self.ports.ports != THREE and not is_loopback(self.host))
 
     @property
@@ -218,7 +218,7 @@ class Founder:
         return None if place is None else PREFIX + place
 
     def serving(self, further: int) -> str:
-        """Return the address of door, node or chain: `at(further)` with three ports, else the one's URL."""
+        """Return the address for joining, links or chain: `at(further)` with three ports, else one URL."""
         return PREFIX + self.at(0) if self.is_one_port else self.at(further)
 
     def at(self, further: int) -> str:

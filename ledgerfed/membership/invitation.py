@@ -4,8 +4,9 @@ Rules:
 - the invitation holds a secret that only inviter and partner know. The partner never sends it again: each of
   its questions carries an HMAC (RFC 2104) made with it;
 - the inviter signs each answer with its node key, whose address stands in the invitation;
-- an invitation to a door with TLS has a second word, with other members' doors. Earlier releases cannot
-  reach such a door; they refuse that word at once and quote its beginning, which tells why;
+- an invitation to a join endpoint with TLS has a second word, with other members' join endpoints. Earlier
+  releases cannot reach such a join endpoint; they refuse that word at once and quote its beginning, which
+  tells why;
 - an invitation to secure sums says so in a plain word, and its holder joins no federation with open updates;
 - somebody who intercepted the invitation could still ask to join with a key of his own. So before approving,
   the inviter compares the key's fingerprint with the partner, by telephone for instance.
@@ -29,10 +30,11 @@ from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.signature import require_signer
+from ledgerfed.released import keep_released
 from ledgerfed.transport import Peer
 
 MARK: Final = "lf1."
-_DOORS_MARK: Final = "for-newer-ledgerfed."
+_ENDPOINTS_MARK: Final = "for-newer-ledgerfed."
 _SECURE_MARK: Final = f"privacy={SECURE_SUM}"
 _LATER_MARK: Final = re.compile(r"lf(?:[2-9]|[1-9]\d+)\.")
 SECRET_BYTES: Final = 16
@@ -43,7 +45,7 @@ _SAID: Final = b"ledgerfed answer to a guest"
 
 
 @dataclass(frozen=True, slots=True)
-class Door:
+class JoinEndpoint:
     """Where partners ask to join: the URL, and the 20-byte address of the member who answers there."""
 
     url: str
@@ -52,15 +54,16 @@ class Door:
 
 @dataclass(frozen=True, slots=True)
 class Invitation:
-    """What a partner needs to ask to join: its member name, the URL of the inviter's door, the inviter's
-    20-byte address (`founder`), the secret, the doors to try when the inviter's does not answer, and whether
+    """What a partner needs to ask to join: its name, the URL of the inviter's join endpoint, the inviter's
+    20-byte address (`founder`), the secret, the join endpoints to try when the inviter's does not answer, and
+    whether
     the federation opens only sums."""
 
     name: str
     url: str
     founder: bytes
     secret: bytes
-    others: tuple[Door, ...] = ()
+    others: tuple[JoinEndpoint, ...] = ()
     is_secure: bool = False
 
     def __post_init__(self) -> None:
@@ -71,12 +74,12 @@ class Invitation:
 
     @property
     def is_pinned(self) -> bool:
-        """Whether the inviter's door has TLS with a key that the invitation names."""
+        """Whether the inviter's join endpoint has TLS with a key that the invitation names."""
         return "#sha256=" in self.url
 
     @property
     def token(self) -> bytes:
-        """What stands for the secret at other members' doors; the secret does not follow from it."""
+        """What stands for the secret at other members' join endpoints; the secret does not follow from it."""
         return token_of(self.secret)
 
     def to_text(self) -> str:
@@ -87,7 +90,7 @@ class Invitation:
         words.append(_word(MARK, self.founder + self.secret + named))
         if self.is_pinned:
             doors = [[door.url, door.keeper.hex()] for door in self.others]
-            words.append(_word(_DOORS_MARK, json.dumps(doors, separators=(",", ":")).encode()))
+            words.append(_word(_ENDPOINTS_MARK, json.dumps(doors, separators=(",", ":")).encode()))
         return ":".join(words)
 
     @staticmethod
@@ -100,7 +103,7 @@ class Invitation:
         """
         *before, word = "".join(text.split()).split(":")
         doors = None
-        if before and before[-1].startswith(MARK) and word.startswith(_DOORS_MARK):
+        if before and before[-1].startswith(MARK) and word.startswith(_ENDPOINTS_MARK):
             word, doors = before[-1], word
         if later := _LATER_MARK.match(word):
             raise NewerVersionError(f"the invitation {later[0]}… is of a later release; upgrade ledgerfed")
@@ -109,8 +112,8 @@ class Invitation:
             name, url = json.loads(raw[20 + SECRET_BYTES :].decode("utf-8"))
             if not isinstance(url, str) or not isinstance(name, str):
                 raise ValueError
-            rows = [] if doors is None else json.loads(_unworded(_DOORS_MARK, doors))
-            others = tuple(Door(str(place), bytes.fromhex(keeper)) for place, keeper in rows)
+            rows = [] if doors is None else json.loads(_unworded(_ENDPOINTS_MARK, doors))
+            others = tuple(JoinEndpoint(str(place), bytes.fromhex(keeper)) for place, keeper in rows)
         except (ValueError, TypeError) as error:
             shown = shown_url(text) if "://" in text else f"{word[:24]}…"
             raise InvalidValueError(
@@ -200,3 +203,6 @@ def _proof(secret: bytes, body: Mapping[str, Any]) -> str:
 
 def _answer_digest(question: bytes, body: Mapping[str, Any]) -> bytes:
     return keccak(_SAID + keccak(question) + keccak(canonical_json(body)))
+
+
+keep_released(__name__)

@@ -1,4 +1,4 @@
-"""A member's guest book: whom it has invited, the key with which each asked to join, and who was approved.
+"""A member's invitees: whom it has invited, the key with which each asked to join, and who was approved.
 
 It is one file in the node's directory. The commands `invite` and `approve` write it while the running node
 reads it, so every change is made under a lock and replaces the file atomically.
@@ -17,6 +17,7 @@ from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.invitation import SECRET_BYTES, Invitation, node_document, read_node
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.released import keep_released
 from ledgerfed.store.lock import locked
 from ledgerfed.transport import Peer
 
@@ -24,7 +25,7 @@ FILE: Final = "guests.json"
 
 
 @dataclass(frozen=True, slots=True)
-class Guest:
+class Invitee:
     """An invited partner: the invitation's secret, and its node once it has asked to join.
 
     It `replaces` the member's lost key of that address. It has `arrived` once its node was heard among the
@@ -40,11 +41,11 @@ class Guest:
 
     @property
     def address(self) -> bytes | None:
-        """The address of the guest's key; None before it asks to join."""
+        """The address of the invitee's key; None before it asks to join."""
         return None if self.node is None else self.node.address
 
-    def with_node(self, node: Peer) -> Guest:
-        """Return the guest with `node` as the node that asks to join; a new stake needs a new approval."""
+    def with_node(self, node: Peer) -> Invitee:
+        """Return the invitee with `node` as the node that asks to join; another size needs a new approval."""
         if self.approved and self.address != node.address:
             raise ConflictError(
                 f"this invitation was used with the key {to_hex(self.address or b'')}; start with that key's "
@@ -61,17 +62,17 @@ class Guest:
         return replace(self, node=node, approved=self.approved and node.stake == stated)
 
 
-class GuestBook:
-    """The guest book in a node's directory; `read` and `change` may be called by several processes."""
+class Invitees:
+    """The list of invitees in a node's directory; `read` and `change` may be called by several processes."""
 
     def __init__(self, directory: Path) -> None:
         self._path = directory / FILE
 
-    def read(self) -> dict[str, Guest]:
-        """Return the guests by name, in the order of their invitations."""
+    def read(self) -> dict[str, Invitee]:
+        """Return the invitees by name, in the order of their invitations."""
         try:
             document = json.loads(self._path.read_text("utf-8"))
-            return {name: _guest(row) for name, row in document.items()}
+            return {name: _invitee(row) for name, row in document.items()}
         except FileNotFoundError:
             return {}
         except (OSError, ValueError, KeyError, TypeError) as error:
@@ -79,8 +80,8 @@ class GuestBook:
                 f"{self._path} is damaged: {error}; move it away and invite anew"
             ) from error
 
-    def change(self, name: str, change: Callable[[Guest | None], Guest]) -> Guest:
-        """Replace a guest by `change(guest)`, or add `change(None)` if the name is new; return the result."""
+    def change(self, name: str, change: Callable[[Invitee | None], Invitee]) -> Invitee:
+        """Replace an invitee by its `change`, or add `change(None)` if the name is new; return the result."""
         self._path.parent.mkdir(parents=True, exist_ok=True)
         with locked(self._path.with_suffix(".lock")):
             guests = self.read()
@@ -90,11 +91,11 @@ class GuestBook:
                 write_whole(self._path, json.dumps(rows, indent=1).encode(), private=True)
         return changed
 
-    def approve(self, name: str, compared: bytes | None = None, taken: Collection[bytes] = ()) -> Guest:
-        """Approve the key with which a guest asks: the one that was `compared`, and nobody's `taken`."""
+    def approve(self, name: str, compared: bytes | None = None, taken: Collection[bytes] = ()) -> Invitee:
+        """Approve the key with which an invitee asks: the one that was `compared`, and nobody's `taken`."""
         others = {guest.address for who, guest in self.read().items() if who != name and guest.approved}
 
-        def approved(guest: Guest | None) -> Guest:
+        def approved(guest: Invitee | None) -> Invitee:
             if guest is None:
                 raise NotFoundError(f"nobody named {name!r} was invited; `ledgerfed invite {name}` does it")
             if guest.address is None:
@@ -108,7 +109,7 @@ class GuestBook:
         return self.change(name, approved)
 
 
-def _row(guest: Guest) -> dict[str, Any]:
+def _row(guest: Invitee) -> dict[str, Any]:
     node = None if guest.node is None else node_document(guest.node)
     replaces = guest.replaces and guest.replaces.hex()
     later = {"replaces": replaces, "arrived": guest.arrived, "passed_on": guest.passed_on}
@@ -116,15 +117,15 @@ def _row(guest: Guest) -> dict[str, Any]:
     return row | {key: value for key, value in later.items() if value}
 
 
-def _guest(row: Mapping[str, Any]) -> Guest:
+def _invitee(row: Mapping[str, Any]) -> Invitee:
     node = None if row["node"] is None else read_node(row["node"])
     replaces = bytes.fromhex(row["replaces"]) if "replaces" in row else None
     flags = bool(row.get("arrived")), bool(row.get("passed_on"))
-    return Guest(bytes.fromhex(row["secret"]), node, bool(row["approved"]), replaces, *flags)
+    return Invitee(bytes.fromhex(row["secret"]), node, bool(row["approved"]), replaces, *flags)
 
 
 def invited(
-    book: GuestBook,
+    book: Invitees,
     name: str,
     url: str,
     founder: bytes,
@@ -140,10 +141,10 @@ def invited(
     """
     member = (members or {}).get(name)
 
-    def keep_or_renew(known: Guest | None) -> Guest:
-        new = Guest(os.urandom(SECRET_BYTES))
+    def keep_or_renew(known: Invitee | None) -> Invitee:
+        new = Invitee(os.urandom(SECRET_BYTES))
         if known is not None and (known.passed_on or (known.arrived and member is None)):
-            known = None  # the invitation is another member's, or the guest has left since
+            known = None  # the invitation is another member's, or the invitee has left since
         if member is not None and new_key:
             is_open = known is not None and known.replaces == member.address and not again
             return known if known is not None and is_open else replace(new, replaces=member.address)
@@ -155,3 +156,6 @@ def invited(
         return known if known is not None and not again else new
 
     return Invitation(name, url, founder, book.change(name, keep_or_renew).secret)
+
+
+keep_released(__name__)

@@ -1,4 +1,4 @@
-"""The partner's side of an invitation: it asks at a member's door, and accepts only signed answers."""
+"""The partner's side of an invitation: it asks at a join endpoint, and accepts only signed answers."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from ledgerfed.errors import (
     WaitTimeoutError,
     WrongServerError,
 )
-from ledgerfed.membership.declared_sizes import FixedStake
+from ledgerfed.membership.declared_sizes import FixedSize
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, read_answer, write_question
 from ledgerfed.membership.join_server import (
@@ -41,7 +41,7 @@ from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
 from ledgerfed.transport import MAX_MESSAGE_BYTES
 from ledgerfed.transport.pins import split_pin
-from ledgerfed.transport.tunnel.address import DOOR
+from ledgerfed.transport.tunnel.address import JOIN_ENDPOINT
 from ledgerfed.transport.tunnel.failures import Cause, DialError
 from ledgerfed.transport.tunnel.session import session_at
 
@@ -50,9 +50,10 @@ ANSWER_SECONDS: Final = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """A door's answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
+    """An answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
     and the federation file once the partner is a member. `keeper` is the address of who has answered.
-    `fixed` is set once the members' sizes are. `is_one_port` is as in `Host`. A door that `takes_sizes` is
+    `fixed` is set once the members' sizes are. `is_one_port` is as in `Host`. A join endpoint that
+    `takes_sizes` is
     that of a network before its founding."""
 
     state: str
@@ -60,7 +61,7 @@ class Welcome:
     chain_url: str
     federation: FederationFile | None
     keeper: bytes = b""
-    fixed: FixedStake | None = None
+    fixed: FixedSize | None = None
     is_one_port: bool = False
     takes_sizes: bool = False
 
@@ -71,11 +72,11 @@ class Welcome:
 
 
 def ask(invitation: Invitation, body: Mapping[str, Any] | None = None, task: str | None = None) -> Welcome:
-    """Return the inviter's answer, or another door's if it is away; a `node_document` as `body` asks to join.
+    """Return the inviter's answer, or another's if it is away; a `node_document` as `body` asks to join.
 
     `task` is the one that the partner has named; no other plug-in is loaded.
     Raises:
-        WaitTimeoutError: no door answers.
+        WaitTimeoutError: no join endpoint answers.
         NewerVersionError: the inviter runs a later release.
         ConfigurationError: the federation has another task, or a plug-in that is not named.
     """
@@ -114,7 +115,7 @@ def _ask_at(
     said = read_answer(answer, question, invitation.founder)
     require_named(task_in_settings(said.get("decisions")), task)
     decided = settings_class(said.get("decisions"))
-    fixed = FixedStake.from_document(said.pop(FIXED)) if FIXED in said else None
+    fixed = FixedSize.from_document(said.pop(FIXED)) if FIXED in said else None
     is_one_port = said.pop(ONE_PORT, False) is True
     takes_sizes = said.pop(TAKES_SIZES, False) is True
     if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
@@ -146,7 +147,7 @@ def _post(
     url: str, question: bytes, headers: Mapping[str, str], token_hash: bytes | None = None
 ) -> tuple[int, bytes]:
     """Return status and body of the answer; not decompressed, as a short one could expand without end."""
-    session, place = session_at(url, DOOR, token_hash)
+    session, place = session_at(url, JOIN_ENDPOINT, token_hash)
     sent = {"Accept-Encoding": "identity", LISTS_HEADER: "1", **headers}
     with (
         session,

@@ -22,16 +22,16 @@ from starlette.routing import Route
 from ledgerfed.errors import LedgerFedError, VerificationError, WrongServerError
 from ledgerfed.ledger.endpoint import endpoints, for_partners
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.membership.declared_sizes import FixedStake
-from ledgerfed.membership.endpoint_notices import DoorNotice
+from ledgerfed.membership.declared_sizes import FixedSize
+from ledgerfed.membership.endpoint_notices import EndpointNotice
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, token_of, write_answer
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.transport.peer import twin_at
-from ledgerfed.transport.tunnel.address import DOOR
+from ledgerfed.transport.tunnel.address import JOIN_ENDPOINT
 from ledgerfed.transport.tunnel.failures import DialError
 from ledgerfed.transport.tunnel.services import Key
 from ledgerfed.transport.tunnel.session import session_at
@@ -48,9 +48,9 @@ ANSWER_KEYS: Final = ("state", "decisions", "chain", "federation")
 FIXED: Final = "fixed"
 """A further key, once a federation on the scheme `sum` is founded; no release without it can join one."""
 TAKES_SIZES: Final = "takes_sizes"
-"""The key that a network's answers have until the founding; an earlier release's door refuses a stake."""
+"""The key that a network's answers have until the founding; an earlier release refuses a declared size."""
 ONE_PORT: Final = "one_port"
-"""A further key if the federation's addresses are one ports; no release without it reaches such a door."""
+"""A further key if the federation's addresses are one ports; no release without it can join there."""
 NO_CHAIN, NO_ANCHOR_CHAIN = "none; give your own with --rpc", "http://"
 """What an answer says in place of a URL. Released partners refuse any further key, quote the first of these
 in their error, and demand that the second begins as a URL does."""
@@ -67,12 +67,12 @@ class Host:
     """
 
     signer: Signer
-    book: GuestBook
+    book: Invitees
     decisions: Settings
     chain_url: str
     federation: Callable[[], FederationFile | None]
     public_anchor_chain: str | None = None
-    notices: Callable[[], Iterable[DoorNotice]] = tuple
+    notices: Callable[[], Iterable[EndpointNotice]] = tuple
     is_one_port: bool = False
 
     @property
@@ -105,7 +105,7 @@ class Host:
             "chain": chain or NO_CHAIN,
             "federation": file.document() if seated and file is not None else None,
         }
-        if (fixed := FixedStake.of(file, name)) is not None:
+        if (fixed := FixedSize.of(file, name)) is not None:
             said[FIXED] = fixed.document()
         if file is None and self.decisions.agrees_on_sizes:
             said[TAKES_SIZES] = True
@@ -114,7 +114,7 @@ class Host:
         return write_answer(self.signer, question, said)
 
     def token_hashes(self) -> set[bytes]:
-        """Return the hashes of the tokens of all who may ask here; a guest who has come and left may not."""
+        """Return the hashes of the tokens of all who may ask here; one who has come and left may not."""
         file = self.federation()
         members = () if file is None else file.addresses
         guests = [one for one in self.book.read().values() if not one.arrived or one.address in members]
@@ -126,13 +126,13 @@ class Host:
         file = self.federation()
         return b"" if file is None else file.federation.words() + self.signer.address
 
-    def _expected(self, token: bytes | None) -> dict[str, Guest]:
-        """Return who may ask: this member's guests, or with a token those of others who hold it."""
+    def _expected(self, token: bytes | None) -> dict[str, Invitee]:
+        """Return who may ask: this member's invitees, or with a token those of others who hold it."""
         guests = self.book.read()
         if token is None:
             return {name: guest for name, guest in guests.items() if not guest.passed_on}
         holders = {
-            name: Guest(token, replaces=one.replaces, passed_on=True)
+            name: Invitee(token, replaces=one.replaces, passed_on=True)
             for notice in self.notices()
             for name, one in notice.expected.items()
             if one.token_hash == keccak(token)
@@ -141,12 +141,12 @@ class Host:
             if known.secret == token and (known.approved or name in holders):
                 holders[name] = known
             elif not known.arrived and (known.approved or not known.passed_on):
-                holders.pop(name, None)  # this door waits for somebody else of that name
+                holders.pop(name, None)  # this join endpoint waits for somebody else of that name
         return holders
 
 
-def _current(known: Guest | None, asking: Guest) -> Guest:
-    """Return the book's entry of the guest who asks; a passed-on invitation takes an outdated one's place."""
+def _current(known: Invitee | None, asking: Invitee) -> Invitee:
+    """Return the entry of the invitee who asks; a passed-on invitation takes an outdated one's place."""
     if known is not None and known.secret == asking.secret:
         return known
     if known is not None and not asking.passed_on:
@@ -154,8 +154,8 @@ def _current(known: Guest | None, asking: Guest) -> Guest:
     return asking
 
 
-def _is_seated(name: str, guest: Guest, file: FederationFile) -> bool:
-    """Return whether a guest is a member: approved here, or admitted under its name by the others."""
+def _is_seated(name: str, guest: Invitee, file: FederationFile) -> bool:
+    """Return whether an invitee is a member: approved here, or admitted under its name by the others."""
     return any(
         peer.address == guest.address and (guest.approved or peer.name == name) for peer in file.members
     )
@@ -169,7 +169,7 @@ def require_silent(url: str, federation: Federation, address: bytes, key: Key | 
     """
     from requests import RequestException
 
-    session, place = session_at(url, DOOR, key)
+    session, place = session_at(url, JOIN_ENDPOINT, key)
     place = place.rstrip("/")
     try:
         with session:

@@ -24,7 +24,7 @@ from ledgerfed.membership.size_notes import (
 )
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.sizes import founding_sizes, require_size
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 
 
 def member_sizes(file: FederationFile) -> dict[int, MemberSize]:
@@ -60,12 +60,12 @@ def own_size_in_words(file: FederationFile, index: int, stated: int | None) -> s
 
 
 def require_sizes_as_shown(
-    file: FederationFile, address: bytes, *, stated: Stake | None, shown: FederationConfig | None
+    file: FederationFile, address: bytes, *, stated: DeclaredSize | None, shown: FederationConfig | None
 ) -> None:
     """Raise ConfigurationError unless a newcomer finds the sizes that it has reason to expect.
 
     These are the ones in the configuration that it was `shown`. If it asked before the founding, they follow
-    from the stakes in the file, where its own must be the one that it has `stated`.
+    from the declared sizes in the file, where its own must be the one that it has `stated`.
     """
     training, name = file.config.training, file.config.name
     if training is None or not training.sizes:

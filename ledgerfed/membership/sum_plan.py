@@ -19,7 +19,7 @@ from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.task import TaskId
-from ledgerfed.protocol.totals import MAX_ENTRY_BYTES, Stake
+from ledgerfed.protocol.totals import MAX_ENTRY_BYTES, DeclaredSize
 from ledgerfed.protocol.update import Exchange
 
 _UNUSED: Final = ("min_members", "min_cases", *OF_RISK)
@@ -35,12 +35,12 @@ class SumSettings(Settings):
         raise NotImplementedError(f"{type(self).__name__} must define `basis`")
 
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
-        """Return the configuration with stakes of size 1, which the founding replaces by the members' own."""
+        """Return the configuration with sizes of 1, which the founding replaces by the members' own."""
         config = sum_configuration(
             name=self.name,
             basis=self.basis(),
             task=TaskId(self.task_name(), self.VERSION),
-            stakes=(Stake(1),) * members,
+            stakes=(DeclaredSize(1),) * members,
             hidden=self.privacy is not None,
             holders=None if self.privacy is None else self.privacy.holders,
         )
@@ -67,7 +67,7 @@ def sum_configuration(
     name: str,
     basis: bytes,
     task: TaskId,
-    stakes: Sequence[Stake],
+    stakes: Sequence[DeclaredSize],
     hidden: bool,
     holders: int | None = None,
 ) -> FederationConfig:

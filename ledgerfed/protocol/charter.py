@@ -22,7 +22,7 @@ from ledgerfed.protocol.document import Document, in_words
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Address, Hash, Signature, require_range, to_hex
 from ledgerfed.protocol.signature import require_signer
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.typed_data import typed_digest
 
 STUDY_TYPE: Final = b"StudyDocument(bytes32 document)"
@@ -115,7 +115,7 @@ class Answer(Document):
     time: _Time
     reason: str = ""
     least: _Members = FEWEST_IN_STUDY
-    stake: Stake | None = None
+    stake: DeclaredSize | None = None
     exposes: tuple[Address, ...] = ()
 
     def __post_init__(self) -> None:

@@ -48,7 +48,14 @@ from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import CONSORTIUM, STATISTICS, TaskId, implied_task
-from ledgerfed.protocol.totals import MAX_SIZE, FixedPlan, Progress, Stake, require_later_roster, totals_model
+from ledgerfed.protocol.totals import (
+    MAX_SIZE,
+    DeclaredSize,
+    FixedPlan,
+    Progress,
+    require_later_roster,
+    totals_model,
+)
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VECTOR
 from ledgerfed.protocol.versions import (
@@ -199,7 +206,7 @@ class FederationConfig(Document):
     is a `NetworkBasis`, `width` the number of its values, and `training` is set. `rules` is the version of
     the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
     `task` is set unless the task follows from the rest (`protocol.task`). With an `exchange` of sums,
-    `basis` is a plan, and `roster` has the members' stakes by registry index (`protocol.totals`).
+    `basis` is a plan, and `roster` has the members' declared sizes by registry index (`protocol.totals`).
     `charter` is set for a study of a consortium, to the hash of who has agreed to it (`protocol.charter`).
     """
 
@@ -226,7 +233,7 @@ class FederationConfig(Document):
     training: Training | None = None
     rules: _Named | None = None
     task: TaskId | None = None
-    roster: tuple[Stake, ...] = ()
+    roster: tuple[DeclaredSize, ...] = ()
     charter: Hash | None = None
 
     def __post_init__(self) -> None:

@@ -18,7 +18,7 @@ from typing import Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.score import lower_median
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 
 GIANT: Final = 2
 """A giant has more than so many times the median size."""
@@ -29,8 +29,8 @@ def largest_ordinary(sizes: Sequence[int]) -> int:
     return GIANT * lower_median(sizes) if sizes else 0
 
 
-def founding_sizes(stakes: Iterable[Stake | None]) -> tuple[int, ...]:
-    """Return the agreed sizes of founding members with these stakes, by registry index."""
+def founding_sizes(stakes: Iterable[DeclaredSize | None]) -> tuple[int, ...]:
+    """Return the agreed sizes of founding members with these declared sizes, by registry index."""
     stated = [0 if stake is None else stake.size for stake in stakes]
     most = largest_ordinary(stated)
     return listed([size if size <= most else 0 for size in stated])

@@ -1,7 +1,8 @@
 """The documents of the scheme `sum`: members' sizes, what a sum asks for, and the totals so far.
 
 Rules:
-- the basis is a plan, and the configuration has each member's `Stake`. Both are fixed before any result;
+- the basis is a plan, and the configuration has each member's `DeclaredSize`. Both are fixed before any
+  result;
 - a model holds the plan's `Progress`, so its certified hash covers the totals, the next question and the
   tables (`consensus.totals.plan`).
 
@@ -45,7 +46,7 @@ Size = Annotated[int, 0, MAX_SIZE]
 
 
 @dataclass(frozen=True, slots=True)
-class Stake(Record):
+class DeclaredSize(Record):
     """A member has at most `size` rows; with 0 it is in no sum. In a network, it has so many examples.
 
     With `allows_restart`, the others may begin the plan again if it leaves, which can show its own figures.
@@ -160,7 +161,7 @@ def require_one_sum(quantities: Sequence[Quantity]) -> None:
     require_range("the number of pulls in a sum", sum(one.kind == PULL for one in quantities), 0, MAX_PULLS)
 
 
-def sizes_of(roster: Sequence[Stake]) -> tuple[int, ...]:
+def sizes_of(roster: Sequence[DeclaredSize]) -> tuple[int, ...]:
     """Return a roster's sizes as `Progress` has them: members that join later leave them the same."""
     sizes = [stake.size for stake in roster]
     while sizes and not sizes[-1]:
@@ -168,14 +169,14 @@ def sizes_of(roster: Sequence[Stake]) -> tuple[int, ...]:
     return tuple(sizes)
 
 
-def require_later_roster(before: Sequence[Stake], after: Sequence[Stake]) -> None:
+def require_later_roster(before: Sequence[DeclaredSize], after: Sequence[DeclaredSize]) -> None:
     """Raise InvalidValueError unless an epoch only sets sizes to 0, and appends sizes of 0."""
     if len(after) < len(before):
         raise InvalidValueError(
             f"an epoch cannot shorten the roster from {len(before)} to {len(after)}; set a size to 0 instead"
         )
     for index, new in enumerate(after):
-        old = before[index] if index < len(before) else Stake(0, new.allows_restart)
+        old = before[index] if index < len(before) else DeclaredSize(0, new.allows_restart)
         if new.size not in (0, old.size):
             raise InvalidValueError(
                 f"an epoch cannot change the size of member {index} from {old.size} to {new.size}: two sums "

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.studies.closing import Closing
     from ledgerfed.tasks.site_withdrawal import SiteWithdrawal
 
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 OnEvent = Callable[[NodeEvent], None]
 
 
@@ -148,7 +148,7 @@ class ConsortiumStudy:
                 raise ConflictError(said)
             if timeout is not None and time.monotonic() - began >= timeout:
                 raise WaitTimeoutError(f"after {timeout:g} s, {said}")
-            time.sleep(LOOK_SECONDS)
+            time.sleep(POLL_SECONDS)
 
 
 class Consortium:

@@ -23,13 +23,14 @@ from ledgerfed.node.runtime.members.inviting import invite_partners
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.node.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
 from ledgerfed.node.runtime.studies.choosing import require_no_study
+from ledgerfed.released import keep_released
 from ledgerfed.sdk.init import write_settings_of
 from ledgerfed.sdk.keywords import JoinKeywords, OfInit, Place, UpKeywords
 from ledgerfed.sdk.node import node_to_join, node_to_start
 from ledgerfed.sdk.signature import with_keywords
 from ledgerfed.sdk.values import file_errors
 
-LOOK_SECONDS: Final = 0.2
+POLL_SECONDS: Final = 0.2
 OnEvent = Callable[[NodeEvent], None]
 
 
@@ -177,5 +178,8 @@ def _controlled(stop: threading.Event | None, on_event: OnEvent | None) -> Itera
 
 def _pass_on(stop: threading.Event, node_stop: threading.Event) -> None:
     while not node_stop.is_set():
-        if stop.wait(LOOK_SECONDS):
+        if stop.wait(POLL_SECONDS):
             node_stop.set()
+
+
+keep_released(__name__)

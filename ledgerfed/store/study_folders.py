@@ -1,6 +1,7 @@
 """Where a node's directory keeps its studies, and which directory a study's folder belongs to.
 
-A study's folder is a node's directory without key, lock, door, outbox and chain: those are the consortium's.
+A study's folder is a node's directory without key, lock, join endpoint, outbox and chain: those are the
+consortium's.
 
 Internal: it may change in any release.
 """

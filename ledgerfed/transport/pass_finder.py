@@ -47,7 +47,7 @@ class PassFinder:
     def _ask(self, index: int, peer: Peer) -> None:
         try:
             certificate = _certificate_at(peer.url or "")
-        except (OSError, UnicodeError):  # the member's node is away; the next look asks again
+        except (OSError, UnicodeError):  # the member's node is away; the next poll asks again
             return
         try:
             self._found(replace(peer, tls=shown_pass(certificate)))

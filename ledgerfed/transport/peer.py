@@ -18,7 +18,7 @@ from ledgerfed.protocol.document import Record, unset, without_unset
 from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import Address, keccak
 from ledgerfed.protocol.signature import SIGNATURE_BYTES, recover_address, require_signer
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.transport.tunnel.address import SCHEME
 
 MAX_URL: Final = 300
@@ -48,7 +48,7 @@ class Peer(Record):
     url: str | None = None
     name: str | None = None
     tls: Annotated[bytes, PASS_BYTES] | None = None
-    stake: Stake | None = None
+    stake: DeclaredSize | None = None
 
     def __post_init__(self) -> None:
         if self.address != VACANT:

@@ -23,10 +23,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
+from ledgerfed.released import keep_released
 from ledgerfed.transport.connections import Connection, acknowledged, descriptors, first_unread, shut_down
 from ledgerfed.transport.tunnel.carriers import carrier_of
 
-LOOK_SECONDS: Final = 0.2
+POLL_SECONDS: Final = 0.2
 _log = logging.getLogger(__name__)
 _Since = dict[tuple[int, int], float]
 
@@ -84,7 +85,7 @@ class StallWatch:
         watched: dict[int, Connection] = {}
         stalled: _Since = {}
         unread: _Since = {}
-        while not self._closed.wait(LOOK_SECONDS):
+        while not self._closed.wait(POLL_SECONDS):
             self._wake()
             if sys.platform != "linux":
                 continue
@@ -129,3 +130,6 @@ def _full(watched: Collection[int]) -> set[int]:
     for descriptor in watched:
         asking.register(descriptor, select.POLLOUT)
     return {*watched} - {descriptor for descriptor, _ in asking.poll(0)}
+
+
+keep_released(__name__)

@@ -17,7 +17,7 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages.words import next_step
-from ledgerfed_api.routes.live import Bell, _look
+from ledgerfed_api.routes.live import Bell, _poll_once
 from support.federations.simulated_federation import write_names
 from support.harness.node_processes import called
 from support.harness.waiting import PATIENCE, until
@@ -283,15 +283,15 @@ def test_a_program_elsewhere_gets_forecasts_only_with_a_key_that_was_not_taken_b
 def test_a_listener_hears_every_event_once_also_after_a_break(serve):
     served = serve()
     desk, federation = served.client.app.state.desk, served.path.rsplit("/", 1)[1]
-    _, now, lines = _look(desk, federation, None)
+    _, now, lines = _poll_once(desk, federation, None)
     assert lines == []
     served.chain.abort()
     served.observer.advance()
-    reached, after, (line,) = _look(desk, federation, now)
+    reached, after, (line,) = _poll_once(desk, federation, now)
     name, event, data = line.strip().split("\n")
     assert event == "event: ledger"
     assert json.loads(data.removeprefix("data: "))["kind"] == "Aborted"
-    assert _look(desk, federation, after)[2] == []
+    assert _poll_once(desk, federation, after)[2] == []
     assert reached.number == served.chain.head().number
     assert name.startswith("id: ")
     answer = served.get("/events", headers={"last-event-id": "nonsense"})

@@ -13,7 +13,7 @@ from ledgerfed.audit.page import report_page
 from ledgerfed.membership.declared_sizes import with_sizes
 from ledgerfed.protocol.charter import Charter
 from ledgerfed.protocol.network_basis import Training
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.network.defaults import network_config
 
 
@@ -31,7 +31,7 @@ from ledgerfed.tasks.network.defaults import network_config
 def test_a_studys_first_sizes_follow_from_its_approvals(verify, stated, first, passes):
     basis, shards = genesis_of()
     proposal = replace(PROPOSAL, task="network", settings=f'{{"basis":{basis.to_bytes().decode()}}}')
-    stakes = enumerate(size and Stake(size) for size in stated)
+    stakes = enumerate(size and DeclaredSize(size) for size in stated)
     approvals = tuple(answer(index, proposal=proposal, stake=stake) for index, stake in stakes)
     config = with_sizes(network_config(proposal.name, basis, 4), first)
     history = StudyWalk(Charter(signed_proposal(proposal), approvals), config).history()

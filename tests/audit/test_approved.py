@@ -21,7 +21,7 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.charter import Charter
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.sdk.functions import init
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
@@ -34,7 +34,10 @@ def report_on(verify, plan, *, hidden):
     """Return the audit of a study whose members have approved APPROVED under secure aggregation."""
     settings = StatisticsSettings(name="plants", members=4, privacy=SecureSettings(), plan=APPROVED)
     text = canonical_json(settings.document()).decode()
-    proposal, stakes = replace(PROPOSAL, name="plants", task=STATISTICS, settings=text), [Stake(128)] * 4
+    proposal, stakes = (
+        replace(PROPOSAL, name="plants", task=STATISTICS, settings=text),
+        [DeclaredSize(128)] * 4,
+    )
     approvals = tuple(answer(k, proposal=proposal, stake=stake) for k, stake in enumerate(stakes))
     config = plan_config(hidden=hidden, basis=plan.to_bytes(), stakes=stakes, task=TaskId(STATISTICS, "1"))
     return verify(StudyWalk(Charter(signed_proposal(proposal), approvals), config).history())

@@ -31,7 +31,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.replay.events import EpochProposed, OwnershipTransferred, QuorumSigned
 from ledgerfed.protocol.signature import sign_digest
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.consortium.task import ConsortiumSettings
 
 NAMES = ("north", "south", "east", "west", "far")
@@ -183,7 +183,7 @@ def test_a_roster_has_the_stakes_that_were_signed(verify):
         return verify(StudyWalk(Charter(signed_proposal(proposal), tuple(approvals)), config).history())
 
     assert report_with(stakes).passed
-    refused(report_with((*stakes[:3], Stake(stakes[3].size, allows_restart=False))), "other stakes")
+    refused(report_with((*stakes[:3], DeclaredSize(stakes[3].size, allows_restart=False))), "other stakes")
 
 
 def test_a_charter_can_be_neither_dropped_nor_swapped_nor_added(history, verify):

@@ -9,7 +9,7 @@ from support.histories.study_walk import ANALYSES, study_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import Standing
-from ledgerfed.protocol.totals import Stake, progress_of
+from ledgerfed.protocol.totals import DeclaredSize, progress_of
 
 NOT_VERIFIED = "task defects 1 is a plug-in; the meaning of the totals is not verified"
 
@@ -23,7 +23,7 @@ def test_a_plan_with_an_abort_a_fault_a_newcomer_and_a_restart_verifies(tmp_path
     walk.abort()
     walk.dispute(4)
     walk.run_sum()
-    walk.propose(walk.change(joins=1, roster=(*walk.config.roster, Stake(0))))
+    walk.propose(walk.change(joins=1, roster=(*walk.config.roster, DeclaredSize(0))))
     walk.mine_past(walk.now.deadline)
     walk.open_epoch()
     walk.remove(3)

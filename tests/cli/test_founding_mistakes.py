@@ -16,7 +16,7 @@ from support.harness.ports import reserved_port
 
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.invitees import GuestBook, invited
+from ledgerfed.membership.invitees import Invitees, invited
 from ledgerfed.membership.join_server import Host, reception
 from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.node.runtime.storage.directory import held, own_signer
@@ -29,7 +29,7 @@ TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 def founder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, str]]:
     """The directory of a founder whose node listens, and an invitation for South."""
     home = tmp_path_factory.mktemp("founder")
-    signer, book, port = own_signer(home), GuestBook(home), reserved_port()
+    signer, book, port = own_signer(home), Invitees(home), reserved_port()
     decisions = replace(DECISIONS, columns=(), flags=("holiday",))
     with reception(Host(signer, book, decisions, "http://chain", lambda: None), "127.0.0.1", port):
         yield home, invited(book, "south", f"http://127.0.0.1:{port}", signer.address).to_text()

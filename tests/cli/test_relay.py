@@ -12,7 +12,7 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import until
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.announcements import BULLETIN, Bulletin
+from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement
 from ledgerfed.membership.epochs import with_newcomer
 from ledgerfed.membership.federation_file import FederationFile, write_federation_file
 from ledgerfed.protocol.federation import Federation
@@ -44,11 +44,11 @@ def test_members_meet_at_a_relay_of_which_they_know_the_printed_line(tmp_path: P
         with first, second:
             until(lambda: first.sights()[0].delay is not None and not first.sights()[0].is_linked)
             late = Peer(demo_key(3, 4).address, None, "late", TlsKey(demo_key(3, 4)).vouched)
-            said = Bulletin(1, with_newcomer(file, late)).to_bytes()
+            said = FileAnnouncement(1, with_newcomer(file, late)).to_bytes()
 
             def is_followed() -> bool:
                 for index, node in enumerate((first, second)):
-                    node.publish(BULLETIN, index, said)
+                    node.publish(ANNOUNCEMENT, index, said)
                 return any(line.get("members") == 5 for line in relay.said)
 
             until(is_followed)

@@ -14,7 +14,7 @@ import ledgerfed as lf
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.membership import join_client
-from ledgerfed.membership.endpoint_note import DoorNote, write_door_note
+from ledgerfed.membership.endpoint_note import EndpointNote, write_endpoint_note
 from ledgerfed.membership.epochs import with_newcomer, without_place
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
@@ -224,7 +224,7 @@ def test_a_node_whose_settings_say_secure_does_not_start_in_an_open_federation()
         write_federation_file(home / FOUNDED, file_of(replace(secure, privacy=None)))
     assert 'founded with privacy = "open"' in refusal("up")
     remember(Path("south"), Startup("http://127.0.0.1:1", None, Source("outcomes.csv"), 1, 1, Links()))
-    write_door_note(Path("south"), DoorNote(secure, ""))
+    write_endpoint_note(Path("south"), EndpointNote(secure, ""))
     assert "sends nothing" in refusal("up --dir south")
 
 

@@ -12,7 +12,7 @@ import pytest
 from ledgerfed.cli.process import until_told
 from ledgerfed.cli.up_simulated import Tables, _watch
 from ledgerfed.data.tables.source import Source
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import Invitees
 
 
 def test_an_interrupt_ends_it_between_two_messages_and_never_while_it_takes_one(tmp_path: Path) -> None:
@@ -26,5 +26,5 @@ def test_an_interrupt_ends_it_between_two_messages_and_never_while_it_takes_one(
     running = {"north", "south"}
     tables = Tables(Source("shops.csv"), tmp_path, ("north", "south"), ())
     with until_told() as stop, pytest.raises(KeyboardInterrupt):
-        _watch(running, Interrupted(), tables, GuestBook(tmp_path), stop, as_json=False)
+        _watch(running, Interrupted(), tables, Invitees(tmp_path), stop, as_json=False)
     assert running == {"north"}, "the message was lost"

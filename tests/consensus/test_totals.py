@@ -20,7 +20,7 @@ from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.entry import Block, is_within
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector
-from ledgerfed.protocol.totals import KINDS, MAX_SIZE, Answered, Quantity, Stake, progress_of
+from ledgerfed.protocol.totals import KINDS, MAX_SIZE, Answered, DeclaredSize, Quantity, progress_of
 
 OPEN = plan_config(hidden=False)
 both_modes = pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])
@@ -112,7 +112,9 @@ def test_a_fixed_plan_asks_for_its_sums_in_turn_and_refuses_others():
 def test_both_modes_certify_the_exact_totals_and_the_members_votes():
     found = []
     for hidden in (False, True):
-        walk = PlanWalk(plan_config(hidden=hidden, stakes=(*STAKES[:2], Stake(0), *STAKES[2:], Stake(0))))
+        walk = PlanWalk(
+            plan_config(hidden=hidden, stakes=(*STAKES[:2], DeclaredSize(0), *STAKES[2:], DeclaredSize(0)))
+        )
         while walk.progress.asks:
             outcome = decide(scored(walk))
             assert walk.certify() == outcome.manifest()
@@ -147,7 +149,7 @@ def test_one_refused_open_entry_aborts_the_round(lie, reason):
 
 @both_modes
 def test_an_entry_of_a_member_of_size_zero_is_not_in_the_sum(hidden):
-    walk = PlanWalk(plan_config(hidden=hidden, stakes=(*STAKES[:4], Stake(0))))
+    walk = PlanWalk(plan_config(hidden=hidden, stakes=(*STAKES[:4], DeclaredSize(0))))
     outcome = decide(scored(walk, absent=(), refused={4: Reason.OFF_ROSTER}))
     assert any(walk.sent[4].values)
     assert (outcome.sums.roster, outcome.verdicts[4].reason) == ((0, 1, 2, 3), Reason.OFF_ROSTER)
@@ -176,7 +178,7 @@ def test_a_finished_plan_certifies_nothing_more(hidden):
 
 
 def test_holders_choose_the_whole_roster_or_none():
-    config = plan_config(hidden=True, stakes=(*STAKES, Stake(0)))
+    config = plan_config(hidden=True, stakes=(*STAKES, DeclaredSize(0)))
 
     def roster(*held):
         scores = tuple(ONE if index in held else NOT_HELD for index in range(8))
@@ -222,4 +224,4 @@ def test_a_plan_begins_again_only_if_unfinished_and_its_leavers_allow_it(
 def test_a_member_that_joins_later_changes_nothing():
     walk = PlanWalk(OPEN)
     walk.run_sum()
-    assert standing(replace(OPEN, roster=(*STAKES, Stake(0))), walk.standing.model) == walk.progress
+    assert standing(replace(OPEN, roster=(*STAKES, DeclaredSize(0))), walk.standing.model) == walk.progress

@@ -7,7 +7,7 @@ import pytest
 from support.federations.founding_settings import DECISIONS
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.announcements import BULLETIN, Bulletin, completed, with_peer
+from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement, completed, with_peer
 from ledgerfed.membership.epochs import with_newcomer, without_place
 from ledgerfed.membership.federation_file import FederationFile, write_federation_file
 from ledgerfed.node.runtime.members.relay_members import RelayMembers
@@ -53,8 +53,8 @@ def test_nobody_renames_a_member():
 
 
 def tell(relay, sender, epoch, file, key=None):
-    data = Bulletin(epoch, file).to_bytes()
-    envelope = Envelope(Kind.GOSSIP, BULLETIN, sender, EVERYONE, bytes(32), 0, keccak(data))
+    data = FileAnnouncement(epoch, file).to_bytes()
+    envelope = Envelope(Kind.GOSSIP, ANNOUNCEMENT, sender, EVERYONE, bytes(32), 0, keccak(data))
     signed = write_credentials(envelope, (key or KEYS[sender]).sign_digest(envelope.digest(file.federation)))
     attachment, payload = (SimpleNamespace(to_bytes=lambda raw=raw: raw) for raw in (signed, data))
     relay.hear(SimpleNamespace(attachment=attachment, payload=payload))

@@ -8,15 +8,15 @@ from support.federations.founding_settings import DECISIONS
 from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.consent import Offer
-from ledgerfed.membership.declared_sizes import FixedStake, founding_roster, require_as_stated
+from ledgerfed.membership.declared_sizes import FixedSize, founding_roster, require_as_stated
 from ledgerfed.membership.epochs import resized, with_new_key, with_newcomer, without_place
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import node_document, read_node
-from ledgerfed.membership.invitees import Guest
+from ledgerfed.membership.invitees import Invitee
 from ledgerfed.membership.secure_settings import SecureSettings, promises, require_as_shown
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.transport import Peer
@@ -24,7 +24,7 @@ from ledgerfed.transport import Peer
 both_modes = pytest.mark.parametrize("hidden", [True, False])
 
 
-def peer(index: int, stake: Stake | None = None) -> Peer:
+def peer(index: int, stake: DeclaredSize | None = None) -> Peer:
     return Peer(demo_key(3, index).address, name=f"site{index}", stake=stake)
 
 
@@ -35,29 +35,29 @@ def planned(members: int, hidden: bool = True, min_cell: int = 5):
 
 
 def founded(members: int, hidden: bool = True) -> FederationFile:
-    asking = [peer(index, Stake(4 << index, index == 1)) for index in range(members)]
+    asking = [peer(index, DeclaredSize(4 << index, index == 1)) for index in range(members)]
     config = founding_roster(planned(members, hidden), asking)
     peers = tuple(map(peer, range(members)))
     return FederationFile(Federation(31337, b"\x07" * 20), 3, b"\x01" * 32, config, peers)
 
 
 def test_a_stake_travels_with_the_request_and_other_requests_keep_their_keys():
-    asking = replace(peer(0, Stake(64, True)), name=None)
+    asking = replace(peer(0, DeclaredSize(64, True)), name=None)
     assert read_node(node_document(asking)) == asking
     assert node_document(peer(0)).keys() == {"address", "url", "tls"}
     assert Peer.from_document(peer(0).document()) == peer(0)
 
 
 def test_an_approval_holds_for_the_size_that_was_shown():
-    approved = Guest(b"s", peer(1, Stake(64)), approved=True)
-    assert approved.with_node(peer(1, Stake(64))) == approved.with_node(peer(1)) == approved
-    assert not approved.with_node(peer(1, Stake(128))).approved
-    assert not approved.with_node(peer(1, Stake(64, True))).approved
+    approved = Invitee(b"s", peer(1, DeclaredSize(64)), approved=True)
+    assert approved.with_node(peer(1, DeclaredSize(64))) == approved.with_node(peer(1)) == approved
+    assert not approved.with_node(peer(1, DeclaredSize(128))).approved
+    assert not approved.with_node(peer(1, DeclaredSize(64, True))).approved
 
 
 def test_nobody_is_founded_with_a_placeholder():
     with pytest.raises(ConfigurationError, match="site3 has asked to join without a size"):
-        founding_roster(planned(4), [*(peer(index, Stake(8)) for index in range(3)), peer(3)])
+        founding_roster(planned(4), [*(peer(index, DeclaredSize(8)) for index in range(3)), peer(3)])
     other = DECISIONS.configuration(4, 1.0)
     assert founding_roster(other, [*map(peer, range(4))]) == other
 
@@ -66,10 +66,10 @@ def test_nobody_is_founded_with_a_placeholder():
 def test_later_members_get_size_0_whatever_they_state_and_no_more_faults_than_a_sum_bears(hidden):
     file = first = founded(4, hidden)
     for index in range(4, 9):
-        before, file = file, with_newcomer(file, peer(index, Stake(1024)))
+        before, file = file, with_newcomer(file, peer(index, DeclaredSize(1024)))
         before.config.require_successor(file.config)
         assert file.config == resized(before.config, file.addresses)  # as a node derives it from the chain
-    assert file.config.roster == (*first.config.roster, *[Stake(0)] * 5)
+    assert file.config.roster == (*first.config.roster, *[DeclaredSize(0)] * 5)
     assert (file.config.min_updates, file.config.committee) == (4, (0, 1, 2, 3, 4, 5))
     assert {member.stake for member in file.members} == {None}
 
@@ -79,7 +79,7 @@ def test_a_leaver_loses_its_size_keeps_its_word_on_a_restart_and_needs_no_spare(
     file = founded(5, hidden)
     after = without_place(file, 1)
     file.config.require_successor(after.config)
-    assert after.config.roster[1] == Stake(0, allows_restart=True)
+    assert after.config.roster[1] == DeclaredSize(0, allows_restart=True)
     assert (after.config.min_updates, after.config.committee) == (4, (0, 2, 3, 4))
     three = without_place(after, 2).config
     assert (three.min_updates, three.committee) == (3, (0, 3, 4))
@@ -97,16 +97,16 @@ def test_members_without_rows_fill_the_committee_and_no_sum():
 
 def test_an_invitee_hears_its_stake_once_the_roster_is_fixed_and_a_new_key_keeps_it():
     file = founded(4)
-    assert FixedStake.of(None, "site2") is None
-    assert FixedStake.of(file, "late") == FixedStake(file.config, Stake(0))
-    renewed = with_new_key(file, 2, peer(9, Stake(1024)))
-    assert FixedStake.of(renewed, "site2") == FixedStake(file.config, Stake(16))
+    assert FixedSize.of(None, "site2") is None
+    assert FixedSize.of(file, "late") == FixedSize(file.config, DeclaredSize(0))
+    renewed = with_new_key(file, 2, peer(9, DeclaredSize(1024)))
+    assert FixedSize.of(renewed, "site2") == FixedSize(file.config, DeclaredSize(16))
 
 
-@pytest.mark.parametrize("found", [Stake(32), Stake(64, allows_restart=True)])
+@pytest.mark.parametrize("found", [DeclaredSize(32), DeclaredSize(64, allows_restart=True)])
 def test_a_partner_refuses_a_roster_with_another_stake_than_its_own(found):
     with pytest.raises(ConfigurationError, match=r"and you stated the size 64\. Nothing was sent"):
-        require_as_stated(Stake(64), found, "s")
+        require_as_stated(DeclaredSize(64), found, "s")
 
 
 @both_modes

@@ -29,7 +29,7 @@ from ledgerfed.errors import (
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import (
     APPROVED,
@@ -56,14 +56,14 @@ NODE = Peer(SOUTH.address, URL, tls=TlsKey(SOUTH).vouched)
 
 
 @pytest.fixture
-def book(tmp_path: Path) -> GuestBook:
-    book = GuestBook(tmp_path)
-    book.change("south", lambda _: Guest(SECRET))
+def book(tmp_path: Path) -> Invitees:
+    book = Invitees(tmp_path)
+    book.change("south", lambda _: Invitee(SECRET))
     return book
 
 
 @pytest.fixture
-def invitation(book: GuestBook):
+def invitation(book: Invitees):
     """The invitation of a founder who listens; `founded` in the guest book's place decides what it says."""
     port = reserved_port()
     host = Host(FOUNDER, book, DECISIONS, "http://chain", lambda: _file(book))
@@ -71,7 +71,7 @@ def invitation(book: GuestBook):
         yield Invitation("south", f"http://127.0.0.1:{port}", FOUNDER.address, SECRET)
 
 
-def _file(book: GuestBook) -> FederationFile | None:
+def _file(book: Invitees) -> FederationFile | None:
     """A federation with South in it as soon as the guest book has approved it."""
     if not book.read()["south"].approved:
         return None
@@ -93,7 +93,7 @@ def test_an_invitation_survives_a_mail_program() -> None:
 
 
 def test_a_partner_is_told_what_was_decided_and_joins_once_it_is_approved(
-    invitation: Invitation, book: GuestBook
+    invitation: Invitation, book: Invitees
 ) -> None:
     seen = ask(invitation)
     assert (seen.state, seen.decisions, seen.federation) == (INVITED, DECISIONS, None)
@@ -105,7 +105,7 @@ def test_a_partner_is_told_what_was_decided_and_joins_once_it_is_approved(
     assert (welcome.state, welcome.federation) == (MEMBER, _file(book))
 
 
-def test_a_copy_of_a_founder_notices_that_its_door_is_open(invitation: Invitation, book: GuestBook) -> None:
+def test_a_copy_of_a_founder_notices_that_its_door_is_open(invitation: Invitation, book: Invitees) -> None:
     federation = Federation(31337, b"\x07" * 20)
     require_silent(invitation.url, federation, FOUNDER.address)  # not founded yet
     ask(invitation, node_document(NODE))
@@ -127,7 +127,7 @@ def test_who_does_not_hold_the_secret_is_refused(invitation: Invitation) -> None
             ask(wrong)
 
 
-def test_an_approved_invitation_is_good_for_one_key(invitation: Invitation, book: GuestBook) -> None:
+def test_an_approved_invitation_is_good_for_one_key(invitation: Invitation, book: Invitees) -> None:
     ask(invitation, node_document(Peer(STRANGER.address)))
     ask(invitation, node_document(NODE))  # before the approval, the fingerprint decides
     assert fingerprint(book.approve("south").address or b"") == fingerprint(SOUTH.address)
@@ -137,7 +137,7 @@ def test_an_approved_invitation_is_good_for_one_key(invitation: Invitation, book
 
 @pytest.mark.threat("O2")
 def test_the_key_that_is_approved_is_the_one_that_was_compared(
-    invitation: Invitation, book: GuestBook
+    invitation: Invitation, book: Invitees
 ) -> None:
     """Whoever has read the invitation could ask with its own key while the founder is on the telephone."""
     ask(invitation, node_document(NODE))
@@ -177,8 +177,8 @@ def test_an_answer_without_an_end_is_not_read_to_the_end(invitation: Invitation)
 
 
 def test_an_approved_partner_waits_for_the_founding(tmp_path: Path) -> None:
-    book, port = GuestBook(tmp_path), reserved_port()
-    book.change("south", lambda _: Guest(SECRET, NODE, approved=True))
+    book, port = Invitees(tmp_path), reserved_port()
+    book.change("south", lambda _: Invitee(SECRET, NODE, approved=True))
     with reception(Host(FOUNDER, book, DECISIONS, "", lambda: None), "127.0.0.1", port):
         invitation = Invitation("south", f"http://127.0.0.1:{port}", FOUNDER.address, SECRET)
         welcome = ask(invitation, node_document(NODE))

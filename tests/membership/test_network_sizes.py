@@ -11,7 +11,7 @@ from support.histories.network_walk import genesis_of
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.declared_sizes import FixedStake, as_filed, founding_roster, with_sizes
+from ledgerfed.membership.declared_sizes import FixedSize, as_filed, founding_roster, with_sizes
 from ledgerfed.membership.epochs import with_new_key, with_newcomer, without_place
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.motions import Amendment, is_up_to_owner
@@ -27,7 +27,7 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.storage.directory import JOINED, remember, remembered, startup_of
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.sizes import founding_sizes
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.transport import Links, Peer
@@ -37,7 +37,7 @@ KEYS = [demo_key(3, index).address for index in range(8)]
 
 
 def peer(index, size=None):
-    return Peer(KEYS[index], name=f"site{index}", stake=size and Stake(size))
+    return Peer(KEYS[index], name=f"site{index}", stake=size and DeclaredSize(size))
 
 
 def founded(*stated):
@@ -73,7 +73,7 @@ def test_the_founding_agrees_to_every_stated_size_but_a_giants(stated, agreed):
 def test_half_of_the_members_get_no_more_than_twice_the_largest_size_of_the_others(data):
     honest = data.draw(st.lists(st.integers(0, 1000), min_size=1, max_size=6))
     liars = data.draw(st.lists(st.integers(0, 10**9), max_size=len(honest)))
-    assert max(founding_sizes(map(Stake, liars + honest)), default=0) <= 2 * max(honest)
+    assert max(founding_sizes(map(DeclaredSize, liars + honest)), default=0) <= 2 * max(honest)
 
 
 def test_members_see_all_sizes_and_a_giant_is_told_the_vote():
@@ -119,7 +119,7 @@ def test_a_later_member_has_no_size_a_new_key_keeps_one_and_who_leaves_loses_it(
     file = with_newcomer(founded(100, 110, 120, 130), peer(4, 100))
     assert (file.config.training.sizes, file.members[4].stake) == ((100, 110, 120, 130), None)
     file = with_new_key(with_named_sizes(file, {"site4": 90}), 1, peer(5, 10**9))
-    assert (file.config.training.size_of(1), file.members[1].stake) == (110, Stake(110))
+    assert (file.config.training.size_of(1), file.members[1].stake) == (110, DeclaredSize(110))
     assert without_place(file, 2).config.training.sizes == (100, 110, 0, 130, 90)
     with pytest.raises(NotFoundError, match="no member is called 'site2'"):
         with_named_sizes(without_place(file, 2), {"site2": 5})
@@ -128,24 +128,24 @@ def test_a_later_member_has_no_size_a_new_key_keeps_one_and_who_leaves_loses_it(
 @pytest.mark.parametrize("forged", [(10**6, 100, 100, 100), (100, 1, 100, 100), (100, 0, 0, 0)])
 def test_a_partner_refuses_a_founding_with_other_sizes_until_it_was_shown_them(forged):
     true = founded(forged[0], 100, 100, 100)
-    require_sizes_as_shown(true, KEYS[1], stated=Stake(100), shown=None)
+    require_sizes_as_shown(true, KEYS[1], stated=DeclaredSize(100), shown=None)
     file = replace(true, configuration=with_sizes(true.config, forged))
     with pytest.raises(ConfigurationError, match=r"other sizes than were stated.*Nothing was sent"):
-        require_sizes_as_shown(file, KEYS[1], stated=Stake(100), shown=None)
-    shown = FixedStake.of(file, "site1").configuration
+        require_sizes_as_shown(file, KEYS[1], stated=DeclaredSize(100), shown=None)
+    shown = FixedSize.of(file, "site1").configuration
     require_sizes_as_shown(file, KEYS[1], stated=None, shown=shown)
     assert len([*giants_shown(shown)]) == (forged != (100, 1, 100, 100))
 
 
 def test_a_partner_refuses_a_founder_that_misquotes_it():
     with pytest.raises(ConfigurationError, match="site1 1,000,000"):
-        require_sizes_as_shown(founded(10**6, 10**6, 10**6), KEYS[1], stated=Stake(100), shown=None)
+        require_sizes_as_shown(founded(10**6, 10**6, 10**6), KEYS[1], stated=DeclaredSize(100), shown=None)
 
 
 def test_rules_before_7_take_no_size():
     file = founded(None, None, None, None)
     old = replace(file.config, rules=None, gates=replace(file.config.gates, step_memory=0))
-    assert FixedStake.of(replace(file, configuration=old), "site1") is None
+    assert FixedSize.of(replace(file, configuration=old), "site1") is None
     with pytest.raises(InvalidValueError, match="sizes needs rules 7"):
         with_named_sizes(replace(file, configuration=old), {"site0": 5})
 

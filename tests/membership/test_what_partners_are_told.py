@@ -18,7 +18,7 @@ from ledgerfed.errors import ConfigurationError, NewerVersionError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitation import Invitation, write_answer, write_question
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import read_founder, write_founder
@@ -30,8 +30,8 @@ ANCHORED = replace(DECISIONS, anchor_every=2, anchor_chain=f"https://anchors.exa
 
 @pytest.fixture
 def host(tmp_path: Path) -> Host:
-    book = GuestBook(tmp_path)
-    book.change("south", lambda _: Guest(SECRET))
+    book = Invitees(tmp_path)
+    book.change("south", lambda _: Invitee(SECRET))
     return Host(FOUNDER, book, ANCHORED, "", lambda: None)
 
 

@@ -18,14 +18,14 @@ from ledgerfed.protocol.model import decode_model, encode_model
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import MOST_HOLDERS, SecureSum
 from ledgerfed.protocol.task import TaskId
-from ledgerfed.protocol.totals import Answered, Ask, FixedPlan, Progress, Quantity, Stake
+from ledgerfed.protocol.totals import Answered, Ask, DeclaredSize, FixedPlan, Progress, Quantity
 
 OPEN = plan_config(hidden=False)
 
 
 @pytest.mark.parametrize("hidden", [False, True])
 def test_a_configuration_with_a_roster_is_read_back(hidden):
-    config = plan_config(hidden=hidden, stakes=(*STAKES, Stake(0)))
+    config = plan_config(hidden=hidden, stakes=(*STAKES, DeclaredSize(0)))
     assert FederationConfig.from_bytes(config.to_bytes()) == config
     assert config.document()["roster"][3] == {"size": 64, "allows_restart": True}
     assert (config.summands, config.has_sums, config.plan) == ((0, 1, 2, 3, 4), True, PLAN)
@@ -65,14 +65,16 @@ def test_a_configuration_that_could_not_be_summed_is_refused(changes, why):
 
 
 def test_a_hidden_roster_has_more_than_twice_the_faulty_holders():
-    stakes = (Stake(4), Stake(4), Stake(0), Stake(0))
+    stakes = (DeclaredSize(4), DeclaredSize(4), DeclaredSize(0), DeclaredSize(0))
     assert plan_config(hidden=False, stakes=stakes).min_updates == 2
     with pytest.raises(InvalidValueError, match="needs 3 updates"):
         plan_config(hidden=True, stakes=stakes)
 
 
 def test_an_epoch_may_set_a_size_to_zero_and_append_zeros():
-    later = replace(OPEN, roster=(Stake(0), *STAKES[1:], Stake(0, allows_restart=True)), min_updates=4)
+    later = replace(
+        OPEN, roster=(DeclaredSize(0), *STAKES[1:], DeclaredSize(0, allows_restart=True)), min_updates=4
+    )
     OPEN.require_successor(later)
     with pytest.raises(InvalidValueError, match="cannot shorten the roster"):
         later.require_successor(OPEN)

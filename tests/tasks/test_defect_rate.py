@@ -27,7 +27,7 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.node.simulation.loop import Until, play_rounds
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.answers import AnsweringTask
-from ledgerfed.protocol.totals import Stake, progress_of
+from ledgerfed.protocol.totals import DeclaredSize, progress_of
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "defect_rate"
 LOTS = {"north": 40, "south": 3, "east": 64, "west": 100, "hill": 20}
@@ -131,7 +131,7 @@ def test_a_wrong_setting_gets_one_line_and_no_file(flags, said):
 
 
 def test_options_set_a_members_stake():
-    assert stake(size=40, allow_restart=True) == Stake(40, True)
+    assert stake(size=40, allow_restart=True) == DeclaredSize(40, True)
 
 
 @pytest.mark.parametrize(

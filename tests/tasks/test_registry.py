@@ -8,7 +8,7 @@ from support.harness.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership import task
-from ledgerfed.membership.endpoint_note import DoorNote
+from ledgerfed.membership.endpoint_note import EndpointNote
 from ledgerfed.membership.epochs import resized
 from ledgerfed.membership.secure_settings import require_as_shown
 from ledgerfed.membership.settings_file import read_founder
@@ -91,7 +91,7 @@ def test_a_federation_must_have_the_task_that_its_inviter_said(means):
 def test_terms_from_a_peer_load_no_other_task(installed, tmp_path):
     installed(package(tmp_path, "stranger", "stranger = stranger:Task", "raise SystemExit"))
     with pytest.raises(InvalidValueError, match="no terms of the task 'risk'"):
-        DoorNote.from_bytes(b'{"decisions": {"task": "stranger"}}', task="risk")
+        EndpointNote.from_bytes(b'{"decisions": {"task": "stranger"}}', task="risk")
 
 
 @pytest.mark.parametrize(

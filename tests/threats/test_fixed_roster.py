@@ -9,7 +9,7 @@ from support.histories.study_walk import study_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.totals import Stake, progress_of, totals_model
+from ledgerfed.protocol.totals import DeclaredSize, progress_of, totals_model
 
 both_modes = pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])
 
@@ -82,7 +82,7 @@ def test_t1_a_forged_total_in_the_model_is_refused(refused, hidden, which):
 )
 def test_t2_a_sum_without_one_member_is_refused(refused, hidden, why):
     """A member of size 0 fills the place, so that the contract's `min_updates` is met."""
-    walk = PlanWalk(plan_config(hidden=hidden, stakes=(*STAKES, Stake(0))))
+    walk = PlanWalk(plan_config(hidden=hidden, stakes=(*STAKES, DeclaredSize(0))))
     walk.run_round(absent=[1], refused={5: Reason.OFF_ROSTER})
     first, second = refused(walk)
     assert why in first
@@ -109,9 +109,12 @@ def test_t2_a_restart_without_a_member_that_has_not_agreed_is_refused(refused, h
 @pytest.mark.parametrize(
     ("roster", "why"),
     [
-        ((*STAKES, Stake(4)), "the size of member 5 from 0 to 4"),
-        ((Stake(128), *STAKES[1:], Stake(0)), "the size of member 0 from 64 to 128"),
-        ((Stake(0, allows_restart=True), *STAKES[1:], Stake(0)), "whether member 0 allows a restart"),
+        ((*STAKES, DeclaredSize(4)), "the size of member 5 from 0 to 4"),
+        ((DeclaredSize(128), *STAKES[1:], DeclaredSize(0)), "the size of member 0 from 64 to 128"),
+        (
+            (DeclaredSize(0, allows_restart=True), *STAKES[1:], DeclaredSize(0)),
+            "whether member 0 allows a restart",
+        ),
     ],
 )
 def test_t2_an_epoch_that_adds_to_a_stake_is_refused(refused, roster, why):

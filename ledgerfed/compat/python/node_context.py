@@ -13,7 +13,7 @@ from ledgerfed.node.rounds.challenger import Challenger
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.recovery import Recovery
 from ledgerfed.node.rounds.relayer import Relayer
-from ledgerfed.node.rounds.round_trigger import News
+from ledgerfed.node.rounds.round_trigger import NewData
 from ledgerfed.node.rounds.statements import Statements
 from ledgerfed.node.rounds.trainer import Trainer
 from ledgerfed.node.rounds.validator import Validator
@@ -36,7 +36,7 @@ MEMBERS: Final = {
     "reporter": "actions_taken report note sent",
 }
 """For each part of a `NodeContext`, the released members that it has today."""
-ROLES: Final = (Challenger, News, Recovery, Relayer, Statements, Trainer, Validator, Witnesses)
+ROLES: Final = (Challenger, NewData, Recovery, Relayer, Statements, Trainer, Validator, Witnesses)
 _PLACES: Final = {
     **{part: part for part in (*MEMBERS, "archive")},
     **{port: f"ports.{port}" for port in ("ledger", "transport", "blobs")},
@@ -71,7 +71,7 @@ def _of_trainer(
 
 
 _WITH_TASK: Final[dict[type, Callable[..., tuple[object, ...]]]] = {
-    News: _of_news,
+    NewData: _of_news,
     Validator: _of_validator,
     Trainer: _of_trainer,
 }

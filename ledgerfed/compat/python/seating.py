@@ -1,4 +1,4 @@
-"""How released founders registered approved guests; nodes now carry motions (`runtime.members.voting`)."""
+"""How released founders registered approved invitees; nodes now carry motions (`runtime.members.voting`)."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.views import Notice
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.protocol.change import MAX_ENTRIES, Change
 from ledgerfed.transport import Peer
 
 
 @dataclass(slots=True)
 class Seating:
-    """Checks once a block for approved guests that are not registered yet, and takes their next step.
+    """Checks once a block for approved invitees that are not registered yet, and takes their next step.
 
-    `file` is the present federation file; `keep` writes it; `pay` funds the guests' accounts on a chain where
-    that costs nothing.
+    `file` is the present federation file; `keep` writes it; `pay` funds the invitees' accounts on a chain
+    where that costs nothing.
     """
 
-    book: GuestBook
+    book: Invitees
     ledger: LedgerGateway
     signer: Signer
     file: FederationFile
@@ -31,7 +31,7 @@ class Seating:
     looked_at: int = -1
 
     def look(self) -> None:
-        """Take the next step for waiting guests; after an error of the ledger, call it again."""
+        """Take the next step for waiting invitees; after an error of the ledger, call it again."""
         seated = {peer.address for peer in self.file.members}
         waiting = {n: g for n, g in self.book.read().items() if g.approved and g.address not in seated}
         if not waiting or (block := self.ledger.block_number()) == self.looked_at:
@@ -57,7 +57,7 @@ class Seating:
 
 
 def with_members(
-    file: FederationFile, members: tuple[bytes, ...], guests: Mapping[str, Guest]
+    file: FederationFile, members: tuple[bytes, ...], guests: Mapping[str, Invitee]
 ) -> FederationFile:
     """Return the file with the members on the chain; `guests` gives the names and URLs of new ones."""
     known = {g.node.address: replace(g.node, name=name) for name, g in guests.items() if g.node}

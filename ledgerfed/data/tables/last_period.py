@@ -6,7 +6,8 @@ Rules:
   hardly any earlier value fell nearly as short. So the holidays or zeros of a series do not;
 - only if no earlier value did is it unheard of;
 - a series with negative values is no sum, and a row that a column of 0 and 1 marks may be unlike others;
-- rows less than an hour apart, or counted, are taken for readings: a machine that has just stopped is news.
+- rows less than an hour apart, or counted, are taken for readings: a machine that has just stopped is new
+  data.
 """
 
 from __future__ import annotations

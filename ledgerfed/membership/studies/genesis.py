@@ -52,7 +52,7 @@ def require_fit_for_study(settings: Settings, name: str) -> None:
 
 
 def configuration_for(proposal: StudyProposal, members: int) -> FederationConfig:
-    """Return the configuration of a study of so many members, without their stakes and the charter.
+    """Return the configuration of a study of so many members, without their declared sizes and the charter.
 
     Raises:
         InvalidValueError: as `settings_of`, or the settings do not allow so many members.

@@ -3,7 +3,8 @@
 Rules:
 - before the start a member's newest answer holds. The proposer withdraws the study by declining it, for good;
 - a founding member is out for good if, after the approval in the charter, it has declined, left, or approved
-  only for more members or with another stake. So no proposer gains by using an approval that was replaced;
+  only for more members or with another declared size. So no proposer gains by using an approval that was
+  replaced;
 - a vote to close is never taken back. A quorum of the members that are left closes the study for all.
 """
 

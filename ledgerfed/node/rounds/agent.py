@@ -26,7 +26,7 @@ from ledgerfed.node.rounds.privacy import ModeSteps, mode_of
 from ledgerfed.node.rounds.recovery import Recovery
 from ledgerfed.node.rounds.relayer import Relayer
 from ledgerfed.node.rounds.reporting import Progress
-from ledgerfed.node.rounds.round_trigger import News
+from ledgerfed.node.rounds.round_trigger import NewData
 from ledgerfed.node.rounds.signing import SilentError
 from ledgerfed.node.rounds.statements import Statements
 from ledgerfed.node.rounds.task import NodeTask, TaskMaker
@@ -71,7 +71,7 @@ class NodeAgent:
         self._mode_steps = self.task if isinstance(self.task, ModeSteps) else ModeSteps()
         self.witnesses = Witnesses.of(node, named)
         self._recovery = Recovery.of(node, self.witnesses)
-        self._news = News.of(node, self.task)
+        self._news = NewData.of(node, self.task)
         self._statements = Statements.of(node, statement)
         self._trainer = Trainer.of(
             node,

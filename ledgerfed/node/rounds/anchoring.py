@@ -28,9 +28,10 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.certificates import contradiction, is_signed
 from ledgerfed.protocol.replay.rounds import CertifiedRound
+from ledgerfed.released import keep_released
 
 PATIENCE: Final = 60.0
-LOOK_SECONDS: Final = 10.0
+POLL_SECONDS: Final = 10.0
 
 
 @dataclass(eq=False)
@@ -69,7 +70,7 @@ class Anchoring:
 
     def run(self, stop: threading.Event) -> None:
         """Call `check_anchors` every LOOK_SECONDS until `stop` is set; report each error once."""
-        while not stop.wait(LOOK_SECONDS):
+        while not stop.wait(POLL_SECONDS):
             try:
                 self.check_anchors()
             except LedgerFedError as error:
@@ -122,3 +123,6 @@ class Anchoring:
         if detail != self._told:
             self._told = detail
             self._node.reporter.report(step, detail)
+
+
+keep_released(__name__)

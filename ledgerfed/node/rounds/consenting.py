@@ -43,7 +43,7 @@ class Consenting:
         self._seen: object = None
         self.is_given = False
         self.limits: Callable[[FederationConfig, tuple[bytes, ...], bool], str | None] = lambda *_: None
-        """Says at each look why the site sends nothing: given rules, members, and if a round is certified."""
+        """Says at each poll why the site sends nothing: given rules, members, and if a round is certified."""
         self.objection: str | None = None
         self.is_withheld: Callable[[], bool] = lambda: False
         """Says whether the member's data must not be used under any terms, as after it left a study."""

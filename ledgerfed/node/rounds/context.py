@@ -107,7 +107,7 @@ class NodeContext:
         transport.serve(index, HELD, self.listener.serve_held)
 
     def follow(self) -> None:
-        """Read the ledger's new events; an idle look is one call.
+        """Read the ledger's new events; an idle poll is one call.
 
         NotFoundError: the chain changed branch during the read, or the endpoint lags; call again.
         ConfigurationError, VerificationError: this is not the node's federation.

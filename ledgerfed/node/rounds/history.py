@@ -1,7 +1,7 @@
 """The federation's events as far as a node has read them, and the state that follows from them.
 
 Rules:
-- a look costs one call when there is no new block, or one new block without events;
+- a poll costs one call when there is no new block, or one new block without events;
 - a head below the newest block read is an endpoint that lags, unless it is of another branch (`ledger.lag`);
 - after a change of branch, reading goes on from the newest block that both branches have;
 - events that were kept, or whose answers may have left some out, are compared with the contract's state. If

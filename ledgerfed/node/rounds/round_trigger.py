@@ -1,15 +1,15 @@
-"""Decides whether a node takes part in a round, and when it asks for another one: only if there is news.
+"""Decides whether a node takes part in a round, and when it asks for another one: only if there is new data.
 
 Rules (ADR 24):
-- the node's task says what is news, such as new rows (`node.rounds.task`); a node that may send no update
+- the node's task says what is new data, such as new rows (`node.rounds.task`); a node that may send no update
   takes no part;
-- a node with news publishes its leaf; one without joins in once f + 1 others have published theirs in this
-  round, so that f hostile members cannot make the others spend gas;
+- a node with new data publishes its leaf; one without joins in once f + 1 others have published theirs in
+  this round, so that f hostile members cannot make the others spend gas;
 - since contract 3, a round that nobody sealed in time is idle: leaves wait in it until it can be sealed.
 
 On earlier contracts such a round must be aborted first. So must one in which a restored node may not sign:
-- it stays open until a node has news. That node aborts it, so that the next round begins with a full window;
-  the same news does so once;
+- it stays open until a node has new data. That node aborts it, so that the next round begins with a full
+  window; the same new data does so once;
 - if more than f members had published leaves, the round failed for another reason: it is repeated after a
   pause that grows with each failure;
 - an announced epoch begins between two rounds, so it is a reason to abort an idle one.
@@ -27,13 +27,14 @@ from ledgerfed.node.rounds.signing import Signing
 from ledgerfed.node.rounds.task import NodeTask
 from ledgerfed.node.rounds.trainer import COMMIT
 from ledgerfed.protocol.quorum import Threshold, at_least
+from ledgerfed.released import keep_released
 
 LONGEST_PAUSE: Final = 16
 """The longest pause between two attempts, in commit windows, while too few members take part."""
 
 
-class News:
-    """Acts on the news of a node's task, and on the leaves of the others."""
+class NewData:
+    """Acts on the new data of a node's task, and on the leaves of the others."""
 
     def __init__(
         self, chain: ChainView, inbox: Inbox, signing: Signing, reporter: Reporter, task: NodeTask
@@ -47,7 +48,7 @@ class News:
         self._reason_since: tuple[bytes, int] | None = None
 
     @classmethod
-    def of(cls, node: NodeContext, task: NodeTask) -> News:
+    def of(cls, node: NodeContext, task: NodeTask) -> NewData:
         """Return this role in a node, with those of the shared parts that it uses."""
         return cls(
             chain=node.chain, inbox=node.inbox, signing=node.signing, reporter=node.reporter, task=task
@@ -55,7 +56,7 @@ class News:
 
     def joins(self) -> bool:
         """Return whether the node takes part in the open round; once it has committed, it does."""
-        if self._signing.recalled(COMMIT, self._chain.view.opened_at) is not None or self._has_news():
+        if self._signing.recalled(COMMIT, self._chain.view.opened_at) is not None or self._has_new_data():
             return True
         if not self._others_call() or not self._may_send():
             return False
@@ -63,11 +64,11 @@ class News:
         return True
 
     def occasion(self) -> object:
-        """Return a value that changes with further news, and when the others call for the round."""
+        """Return a value that changes with further new data, and when the others call for the round."""
         return self._found, self._others_call()
 
     def reopens(self) -> bool:
-        """Return whether the node now aborts a round that nobody sealed in time, because it has news.
+        """Return whether the node now aborts a round that nobody sealed in time, because it has new data.
 
         One abort is enough, so nodes try one block after the other from when each found its reason.
         """
@@ -82,7 +83,7 @@ class News:
     def _pause(self) -> int | None:
         """Return how many blocks to wait before the round is aborted; None if there is no reason to."""
         view = self._chain.view
-        if view.next_epoch is not None or (self._has_news() and self._came_in_this_round()):
+        if view.next_epoch is not None or (self._has_new_data() and self._came_in_this_round()):
             return 0
         if not self._callers().is_met(self._inbox.notebook.leaves):
             return None
@@ -96,7 +97,7 @@ class News:
     def _others_call(self) -> bool:
         return self._callers().without([self._chain.index]).is_met(self._inbox.notebook.leaves)
 
-    def _has_news(self) -> bool:
+    def _has_new_data(self) -> bool:
         news = self._task.news() if self._may_send() else None
         if news is not None and (self._found is None or self._found[1] != news):
             self._found = self._chain.view.opened_at, news
@@ -109,3 +110,6 @@ class News:
 
     def _came_in_this_round(self) -> bool:
         return self._found is not None and self._found[0] == self._chain.view.opened_at
+
+
+keep_released(__name__)

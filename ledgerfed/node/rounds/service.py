@@ -31,7 +31,7 @@ from ledgerfed.errors import (
 )
 from ledgerfed.node.rounds.agent import NodeAgent
 from ledgerfed.node.rounds.kept_shards import KeptShards
-from ledgerfed.node.rounds.poll_schedule import Looks
+from ledgerfed.node.rounds.poll_schedule import PollSchedule
 from ledgerfed.node.rounds.stand_in import StandIn
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -41,7 +41,7 @@ from ledgerfed.protocol.replay.rounds import CertifiedRound
 
 MAX_PAUSE = 2.0
 TICK_SECONDS = 0.2
-RESTING_TICK, RESTING_LOOK = 1.0, 10.0
+RESTING_TICK, RESTING_POLL = 1.0, 10.0
 """While it rests, a node asks the member's files, and calls `on_look`, only so often."""
 STALL_SECONDS = 60.0
 _FATAL = (VerificationError, StoreError)
@@ -70,7 +70,7 @@ class NodeService:
     on_look: Callable[[], None] = lambda: None
     clock: Callable[[], float] = time.monotonic
     on_failure: Callable[[LedgerFedError], None] = lambda _: None
-    looks: Looks | None = None
+    looks: PollSchedule | None = None
     fatal: tuple[type[LedgerFedError], ...] = ()
     _moved: tuple[int, float] = (-1, 0.0)
     _asked_at: int = -1
@@ -112,7 +112,7 @@ class NodeService:
             return
         self.looks.looked()
         tick, between = (
-            (RESTING_TICK, RESTING_LOOK) if self.looks.is_resting else (TICK_SECONDS, self.poll_seconds)
+            (RESTING_TICK, RESTING_POLL) if self.looks.is_resting else (TICK_SECONDS, self.poll_seconds)
         )
         while not self._failures and not self.stop.is_set() and (pause := self.looks.pause()):
             if self.wait(min(pause, tick)):

@@ -46,13 +46,13 @@ class NodeTask(ABC):
 
     @abstractmethod
     def news(self) -> object | None:
-        """Return None unless a round is worth its gas; else a value that changes with further news.
+        """Return None unless a round is worth its gas; else a value that changes with further new data.
 
         A task that takes part in every round returns the chain view's `opened_at`.
         """
 
     def without_news(self) -> str:
-        """Return what a member is told when it joins a round without news of its own."""
+        """Return what a member is told when it joins a round without new data of its own."""
         return ""
 
     def awaited(self) -> Collection[int] | None:

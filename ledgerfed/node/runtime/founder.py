@@ -9,10 +9,10 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundErro
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
-from ledgerfed.membership.declared_sizes import own_stake_in_words
-from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.declared_sizes import own_size_in_words
+from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import Invitees
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_file import public_url, read_founder
@@ -21,7 +21,11 @@ from ledgerfed.node.runtime.chain.access import ChainAccess, await_chain, block_
 from ledgerfed.node.runtime.control import Control
 from ledgerfed.node.runtime.founding import block_seconds, found, trial_payload
 from ledgerfed.node.runtime.members.addresses import with_founders_peers
-from ledgerfed.node.runtime.members.join_endpoint import await_partners, founders_door, require_only_founder
+from ledgerfed.node.runtime.members.join_endpoint import (
+    await_partners,
+    founders_endpoint,
+    require_only_founder,
+)
 from ledgerfed.node.runtime.node import run_node
 from ledgerfed.node.runtime.node_setup import Run
 from ledgerfed.node.runtime.own_port import as_founded, opened_port, remember_founders
@@ -69,7 +73,7 @@ def run_founder(
     if decisions.privacy is not None or founder.client is not None or stake is not None:
         _tell_terms(home, decisions, tell)
     if stake is not None:
-        tell("size", own_stake_in_words(stake, of_network=decisions.agrees_on_sizes), **stake.document())
+        tell("size", own_size_in_words(stake, of_network=decisions.agrees_on_sizes), **stake.document())
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     remember_founders(home, founder)
     port = opened_port(
@@ -81,12 +85,12 @@ def run_founder(
             told = reached if public is None else for_partners(reached, public)
         else:
             rpc, told = by_url, for_partners(by_url, public)
-        with founders_door(home, founder, rpc, told, control):
+        with founders_endpoint(home, founder, rpc, told, control):
             if founded(home) is None:
                 await_chain(rpc, tell, pause=pause)
                 if by_url is not None:  # before anybody is approved for it
                     require_fit(JsonRpc(rpc), trial_payload(decisions.members))
-                guests = await_partners(GuestBook(home), decisions.members - 1, tell, pause)
+                guests = await_partners(Invitees(home), decisions.members - 1, tell, pause)
                 pace = block_seconds_in(home) if by_url is None else block_seconds(home, JsonRpc(rpc), pause)
                 found(home, founder, rpc, pace, guests, tell, pause, stake)
             startup = startup_of(decisions, rpc, founder.serving(NODE_PORT), founder.source, founder.links)
@@ -105,7 +109,7 @@ def _completed(task: Task, home: Path, founder: Founder, tell: Reporter) -> Foun
     try:
         return task.found(home, founder, tell)
     except (NotFoundError, InvalidValueError) as error:
-        note = read_door_note(home) if study_folders(home) else None
+        note = read_endpoint_note(home) if study_folders(home) else None
         if note is None:
             raise
         tell("warning", f"{error}; for the sake of its studies, the node starts with its last settings")

@@ -37,14 +37,14 @@ from ledgerfed.node.runtime.storage.directory import (
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.released import keep_released
 from ledgerfed.transport import Peer
 from ledgerfed.transport.peer import peer_url
 from ledgerfed.transport.tls import TlsKey
 
 PACE: Final = "block.seconds"
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 TIMED_BLOCKS: Final = 3
 STILL_SECONDS: Final = 120.0
 
@@ -57,7 +57,7 @@ def found(
     guests: Sequence[Peer],
     tell: Reporter,
     pause: Pause = time.sleep,
-    stake: Stake | None = None,
+    stake: DeclaredSize | None = None,
 ) -> None:
     """Deploy the contract, and write the federation file into the founder's directory.
 
@@ -116,7 +116,7 @@ def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Reporter, pause:
     while poor := unpaid(chain, [peer.address for peer in members]):
         who = ", ".join(f"{names[address]} (0x{address.hex()})" for address in poor)
         tell.once("unpaid", f"waiting until these accounts can pay for transactions on {chain.shown}: {who}")
-        pause(LOOK_SECONDS)
+        pause(POLL_SECONDS)
 
 
 def block_seconds(home: Path, chain: JsonRpc, pause: Pause) -> float:
@@ -137,7 +137,7 @@ def measured_block_seconds(chain: JsonRpc, pause: Pause) -> float:
             raise WaitTimeoutError(
                 f"{chain.shown} made no block for {STILL_SECONDS:g} s; a development chain needs a block time"
             )
-        pause(LOOK_SECONDS)
+        pause(POLL_SECONDS)
     first = max(1, newest - 50)
     spent = read_header(chain, newest).timestamp - read_header(chain, first).timestamp
     return max(spent / (newest - first), 0.05)

@@ -14,7 +14,7 @@ from ledgerfed.ledger.anchors import AnchorChain
 from ledgerfed.ledger.keys import require_key_fits_chain
 from ledgerfed.ledger.rpc import pausing_by
 from ledgerfed.membership.endpoint_note import FILE as NOTE
-from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.federation_file import (
     FederationFile,
     read_federation_file,
@@ -26,7 +26,7 @@ from ledgerfed.node.runtime.chain.waiver_links import wants_full_windows
 from ledgerfed.node.runtime.control import Announce, Control, Stopped
 from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.members.addresses import readdressed
-from ledgerfed.node.runtime.members.join_endpoint import door_duty
+from ledgerfed.node.runtime.members.join_endpoint import endpoint_duty
 from ledgerfed.node.runtime.members.roster import Roster
 from ledgerfed.node.runtime.node_setup import NodeSetup, Run
 from ledgerfed.node.runtime.own_task import Failures, OwnTask
@@ -115,7 +115,7 @@ class _NodeProcess:
             stack.enter_context(self.studies.running(connected, links))
             if not wants_full_windows(self.home, self.run.full_windows):
                 stack.enter_context(self.chain.waivers_sent(links))
-            duties = (door_duty, self.condition.duty, *self.duties, agreement_duty, _anchoring)
+            duties = (endpoint_duty, self.condition.duty, *self.duties, agreement_duty, _anchoring)
             rounds = Rounds(
                 connected=connected,
                 task=self.task,
@@ -183,12 +183,12 @@ def _anchoring(running: Running) -> Iterator[DutyStep]:
 
 
 def _announcing(announce: Announce, _: Running) -> AbstractContextManager[DutyStep]:
-    """Tell the dashboard's address at the first look, so that the line of the start stays the first."""
+    """Tell the dashboard's address at the first poll, so that the line of the start stays the first."""
     return nullcontext(announce)
 
 
 def _require_mode_as_told(home: Path, file: FederationFile) -> None:
-    note = read_door_note(home)
+    note = read_endpoint_note(home)
     if note is not None and note.decisions.privacy is not None and file.config.privacy is None:
         raise refusal_of_open(file.config, f"the terms in {home / NOTE} say")
 

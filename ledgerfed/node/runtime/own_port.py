@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.own_port import AUTO, ONE, THREE, host_and_port
 from ledgerfed.node.runtime.storage.directory import founded, introduce_member, listening, own_signer
 from ledgerfed.store.chain_place import read_ballot
@@ -94,8 +94,8 @@ def listening_address(home: Path, text: str, tell: Reporter) -> str:
 
 
 def further_addresses(home: Path) -> tuple[str | None, ...]:
-    """Return the addresses that a partner has named for its door, and for the chain should it move here."""
-    note, ballot = read_door_note(home), read_ballot(home)
+    """Return the addresses that a partner has named for joining, and for the chain should it move here."""
+    note, ballot = read_endpoint_note(home), read_ballot(home)
     return (None if note is None else note.door, None if ballot is None else ballot.listen)
 
 

@@ -13,8 +13,8 @@ from ledgerfed.errors import ConfigurationError, WaitTimeoutError
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
 from ledgerfed.membership.consent import TermsFile
-from ledgerfed.membership.declared_sizes import own_stake_in_words, require_as_stated, stake_at
-from ledgerfed.membership.endpoint_note import DoorNote, read_door_note, write_door_note
+from ledgerfed.membership.declared_sizes import own_size_in_words, require_as_stated, size_at
+from ledgerfed.membership.endpoint_note import EndpointNote, read_endpoint_note, write_endpoint_note
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
 from ledgerfed.membership.join_client import Welcome
@@ -55,7 +55,7 @@ from ledgerfed.node.runtime.storage.directory import (
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.port_note import read_port_note, write_port_note
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.transport import Links, Peer
@@ -170,7 +170,7 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     asked = task.stake(site, welcome.decisions) if is_stating else None
     stake = asked if welcome.fixed is None or is_network else welcome.fixed.stake
     if stake is not None:
-        tell("size", own_stake_in_words(stake, of_network=is_network), **stake.document())
+        tell("size", own_size_in_words(stake, of_network=is_network), **stake.document())
     for giant in giants_shown(promised):
         tell("warning", giant)
     sizes_shown = None if welcome.fixed is None else promised
@@ -188,11 +188,11 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     if is_network:
         require_sizes_as_shown(file, signer.address, stated=asked, shown=sizes_shown)
     elif stake is not None:
-        _require_stake(stake, file, signer.address, tell)
+        _require_size(stake, file, signer.address, tell)
     TermsFile(home).join(MemberTerms.of(promised).stricter(MemberTerms.of(file.config)))
     write_federation_file(home / FOUNDED, file)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)  # the chain may have moved
-    write_door_note(home, DoorNote(welcome.decisions, welcome.chain_url, inviter=invitation.founder))
+    write_endpoint_note(home, EndpointNote(welcome.decisions, welcome.chain_url, inviter=invitation.founder))
     if invitation.is_pinned:
         keep_private(home)
     startup = startup_of(decisions, rpc, listen, partner.source, Links(decisions.topology, decisions.degree))
@@ -213,12 +213,12 @@ def _promised(welcome: Welcome) -> FederationConfig:
     return in_force
 
 
-def _require_stake(stated: Stake, file: FederationFile, address: bytes, tell: Reporter) -> None:
-    """Hold the member's stake in the roster against the one shown; say if the founding was without it."""
-    found = stake_at(file.config, file.addresses.index(address) if address in file.addresses else None)
+def _require_size(stated: DeclaredSize, file: FederationFile, address: bytes, tell: Reporter) -> None:
+    """Hold the member's size in the roster against the one shown; say if the founding was without it."""
+    found = size_at(file.config, file.addresses.index(address) if address in file.addresses else None)
     require_as_stated(stated, found, file.config.name)
     if found != stated:
-        tell("size", own_stake_in_words(found), **found.document())
+        tell("size", own_size_in_words(found), **found.document())
 
 
 def _require_as_invited(invitation: Invitation, config: FederationConfig) -> None:
@@ -232,7 +232,7 @@ def _require_partners(home: Path, invitation: Invitation) -> None:
         return
     address, file = own_signer(home).address, founded(home)
     names = {} if file is None else {peer.address: peer.name for peer in file.members}
-    note = read_door_note(home)
+    note = read_endpoint_note(home)
     inviters = {*names, note and note.inviter}  # the inviter may have left since
     is_as_invited = invitation.founder in inviters and names.get(address) == invitation.name
     if address == invitation.founder:
@@ -261,7 +261,7 @@ def _endpoints(welcome: Welcome, rpc: str | None, anchor_chain: str | None) -> t
 
 
 def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
-    """Return a door's answer, however long it takes until one is open."""
+    """Return a join endpoint's answer, however long it takes until one is open."""
     while True:
         try:
             return ask()

@@ -17,7 +17,7 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.node.rounds import NodeAgent, NodeService, Ports
-from ledgerfed.node.rounds.poll_schedule import Looks, hurried_pause
+from ledgerfed.node.rounds.poll_schedule import PollSchedule, hurried_pause
 from ledgerfed.node.rounds.privacy import mode_of
 from ledgerfed.node.runtime.chain.waiving import WaiverSeat
 from ledgerfed.node.runtime.control import Control
@@ -163,7 +163,7 @@ class Rounds:
             on_members=roster.on_members,
             on_look=after_step,
             on_failure=self.on_failure,
-            looks=Looks(agent, poll, agent.task.has_changed, may_rest=self.is_study),
+            looks=PollSchedule(agent, poll, agent.task.has_changed, may_rest=self.is_study),
             fatal=(NoMemberError,) if self.is_study else (),
             moved=partial(_last_moved, running),
         )

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.endpoint import require_endpoint
-from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import spelled
@@ -166,5 +166,5 @@ def _founded_on(home: Path, founder: Founder) -> str | None:
 
 def _last_told(home: Path, founder: Founder) -> str | None:
     """Return the endpoints that partners were told last, unless the settings name them."""
-    note = read_door_note(home)
+    note = read_endpoint_note(home)
     return None if note is None or founder.public_rpc is not None else note.chain

@@ -28,7 +28,16 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.totals import COUNT, FLAG, MAX_SIZE, FixedPlan, Progress, Quantity, Stake, progress_of
+from ledgerfed.protocol.totals import (
+    COUNT,
+    FLAG,
+    MAX_SIZE,
+    DeclaredSize,
+    FixedPlan,
+    Progress,
+    Quantity,
+    progress_of,
+)
 from ledgerfed.store.blobs import BlobStore
 
 if TYPE_CHECKING:
@@ -60,14 +69,14 @@ class SummingTask(Task):
     def answers(self, site: Site, config: FederationConfig) -> Answers:
         """Return the member's rows as they answer the plan; called once at each start of its node."""
 
-    def stake(self, site: Site, settings: Any) -> Stake:
+    def stake(self, site: Site, settings: Any) -> DeclaredSize:
         """Return the member's public size, by default its rows rounded up to a power of two.
 
         Raises:
             InvalidValueError: an option has no meaning, or the size does not hold the rows.
         """
         options = self._valid(site.client).options
-        return Stake(_size(options, self.rows(site, settings)), options.get(ALLOW_RESTART, False))
+        return DeclaredSize(_size(options, self.rows(site, settings)), options.get(ALLOW_RESTART, False))
 
     def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient | None:
         del config

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.site import Site
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
-    from ledgerfed.protocol.totals import Stake
+    from ledgerfed.protocol.totals import DeclaredSize
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -118,7 +118,7 @@ class Task(TaskSettings):
         """Hold a newcomer's files and options against the founder's settings, before it asks to join."""
         refuse_options(site.options, settings.task_name())
 
-    def stake(self, site: Site, settings: Any) -> Stake | None:
+    def stake(self, site: Site, settings: Any) -> DeclaredSize | None:
         """Return what a founding member states of itself under the scheme `sum` or `vector`; else None."""
         del site, settings
         return None

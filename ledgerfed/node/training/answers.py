@@ -34,7 +34,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, Ask, Progress, Quantity
 
 COMPLETE: Final = Awaited("the plan is complete, and asks for no further sum")
-NO_STAKE: Final = Awaited("this member has size 0: it reads the results, and is in no sum")
+NO_SIZE: Final = Awaited("this member has size 0: it reads the results, and is in no sum")
 
 
 class Answers(Protocol):
@@ -99,11 +99,11 @@ class Onlooker:
 
     def lacks(self, start: SumStart) -> str | None:
         del start
-        return NO_STAKE
+        return NO_SIZE
 
     def summand(self, start: SumStart) -> Summand:
         del start
-        raise InvalidValueError(NO_STAKE)
+        raise InvalidValueError(NO_SIZE)
 
     def everything(self) -> tuple[Span, ...]:
         return ()
@@ -113,7 +113,7 @@ def why_unasked(start: SumStart) -> str | None:
     """Return why a member has no question to answer; None if it has one."""
     config, model = start.before.config, start.before.base
     if not config.size_of(start.index):
-        return NO_STAKE
+        return NO_SIZE
     if standing(config, model).asks:
         return None
     if leavers := blocking_leavers(config, model):

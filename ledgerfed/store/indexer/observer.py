@@ -51,7 +51,7 @@ from ledgerfed.store.reading import lacks_documents
 from ledgerfed.store.records import Checkpoint, FederationRecord, RoundRecord
 
 ATTEMPTS: Final = 3
-"""So often a look begins again without progress, when the chain changes branch or its events do not fit."""
+"""So often a poll begins again without progress, when the chain changes branch or its events do not fit."""
 FIRST_PAUSE, LONGEST_PAUSE = 2.0, 600.0
 """Seconds that `follow` waits after events that do not fit; the pause doubles, since all is read again."""
 TAG_EVERY: Final = 4
@@ -68,7 +68,7 @@ class _MovedError(Exception):
 class Observer:
     """The indexer of one federation. Two observers of the same store only do the work twice.
 
-    `last_look` is the Unix time of the last look that reached the chain's head, `last_error` says what was
+    `last_look` is the Unix time of the last poll that reached the chain's head, `last_error` says what was
     wrong with the latest look, and `head` is the number of the newest block seen.
     """
 
@@ -344,7 +344,7 @@ def follow(
     """Keep the index up to date until `stop` is set; the target of a thread.
 
     The chain is asked when a block is due (`ledger.pace`), through the connection that `source` returns.
-    Every `seconds`, new documents are indexed, and `tell` is called if the last look was good.
+    Every `seconds`, new documents are indexed, and `tell` is called if the last poll was good.
 
     If the chain or the database fails, it says so once and tries again. While events do not fit, the
     checkpoint holds the error, which the API's health check shows. Only a fork that is too deep ends it.

@@ -1,9 +1,10 @@
-"""Forecasting in a node: an update is the sum over the member's series, and new rows are news.
+"""Forecasting in a node: an update is the sum over the member's series, and new rows are new data.
 
 Rules (ADR 24):
-- a node has news when at least `enough` rows have come since its last certified update, or it has none yet;
-- it has no news while its update would equal the last one, and neither sends nor scores while it has too few
-  series (`tasks.forecast.min_cohort`).
+- a node has new data when at least `enough` rows have come since its last certified update, or it has none
+  yet;
+- it has no new data while its update would equal the last one, and neither sends nor scores while it has too
+  few series (`tasks.forecast.min_cohort`).
 """
 
 from __future__ import annotations
@@ -104,7 +105,7 @@ class NodeForecasting(NodeTask):
         make_update: UpdateMaker = honest_update,
         enough: int = 1,
     ) -> NodeForecasting:
-        """Return the task of a node with these rows; `enough` new rows of a series are news."""
+        """Return the task of a node with these rows; `enough` new rows of a series are new data."""
         behind = behind or SeriesBehind(node.chain, node.signing, node.reporter, rows)
         return cls(
             _chain=node.chain,

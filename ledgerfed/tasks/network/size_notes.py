@@ -43,7 +43,7 @@ class SizeNotes:
                 self._seat.on_progress(Progress(chain.view.round, self._seat.index, "sizes", line))
 
     def after_round(self, manifest: Manifest) -> None:
-        """Say who has earned nothing in a certified round, and which short claims are news."""
+        """Say who has earned nothing in a certified round, and which short claims are new."""
         for step, line in self._of_round(manifest):
             self._seat.on_progress(Progress(manifest.round, self._seat.index, step, line))
 
@@ -56,11 +56,11 @@ class SizeNotes:
             if was_excused(verdict) and verdict.index not in self._excused:
                 self._excused.add(verdict.index)
                 yield "note", f"{name} was admitted {AS_UNLIKE}"
-            if claim is not None and claim.is_short and self._is_news(verdict.index, claim):
+            if claim is not None and claim.is_short and self._is_new(verdict.index, claim):
                 remedy = f"; if that is true, {vote_for(name, claim.claimed)}" * claim.needs_agreement
                 yield "sizes", f"of {name}'s claim, {claim}{remedy}"
 
-    def _is_news(self, index: int, claim: Claim) -> bool:
+    def _is_new(self, index: int, claim: Claim) -> bool:
         key = index, claim.counted == claim.size
         told = self._claims.get(key)
         is_news = told is None or told.size != claim.size or claim.claimed > GROWTH * told.claimed

@@ -29,7 +29,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
 from ledgerfed.tasks.network.files import APP_STATE, CERTIFIED, OWN_MODEL, PERSONAL
@@ -129,10 +129,10 @@ class VectorTask(Task):
         with self.learners(site, settings.name, settings.require_basis()):
             pass
 
-    def stake(self, site: Site, settings: NetworkDecisions) -> Stake | None:
+    def stake(self, site: Site, settings: NetworkDecisions) -> DeclaredSize | None:
         """Return the size that the member names; a client tells its number of examples only by training."""
         del settings
-        return None if site.client.size is None else Stake(site.client.size)
+        return None if site.client.size is None else DeclaredSize(site.client.size)
 
     @contextmanager
     def learner(self, site: Site, config: FederationConfig) -> Iterator[TaskMaker]:

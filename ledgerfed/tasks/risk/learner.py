@@ -1,9 +1,9 @@
-"""Risk prediction in a node: an update is a Newton step, and new outcomes are news.
+"""Risk prediction in a node: an update is a Newton step, and new outcomes are new data.
 
 Rules:
 - the cases behind an update are in the journal before it leaves, and the next update is made from cases that
   differ from all of them by enough events, or from the same (`risk.model.disclosure`);
-- a node has news while a round is due (`tasks.risk.due`), and when it may send other cases than those
+- a node has new data while a round is due (`tasks.risk.due`), and when it may send other cases than those
   behind its update in the last certified round;
 - it calls for rounds until a refit lacks the cases that it has removed or corrected (`risk.model.refit`),
   also if it may send nothing itself, and for MOST_ROUNDS at most;

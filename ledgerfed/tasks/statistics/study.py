@@ -40,7 +40,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import MAX_SIZE, Stake
+from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
 from ledgerfed.tasks.statistics.options import GROUPS
@@ -209,7 +209,7 @@ class Study:
             name=NAME,
             basis=plan.to_bytes(),
             task=TaskId(STATISTICS, StatisticsSettings.VERSION),
-            stakes=[Stake(usual_size(len(own))) for own in sites.values()],
+            stakes=[DeclaredSize(usual_size(len(own))) for own in sites.values()],
             hidden=self.privacy == SECURE_SUM,
         )
         return SumRun(config, [*map(AnsweringTask, answers.values())])

@@ -30,7 +30,7 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.protocol.task import RISK
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings
@@ -137,13 +137,13 @@ class TransformerTraining(NetworkTraining):
         inputs_for(inputs_of(builtin)).check(site.home, builtin, data, site.tell)
         return client_learners(site, basis, lambda: transformer_worker(site.home, site.client, builtin, data))
 
-    def stake(self, site: Site, settings: NetworkDecisions) -> Stake | None:
+    def stake(self, site: Site, settings: NetworkDecisions) -> DeclaredSize | None:
         """Return the size that the member names, or else the number of examples in its files."""
         if (named := super().stake(site, settings)) is not None:
             return named
         builtin, data = settings.require_basis().builtin or "", member_data(self.newcomer(site, settings))
         examples = inputs_for(inputs_of(builtin)).examples(site.home, builtin, data)
-        return Stake(examples) if examples else None
+        return DeclaredSize(examples) if examples else None
 
     def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:
         return replace(

@@ -1,4 +1,4 @@
-"""How the one port of a node is written: `wss://host:port`, and with a pin where it names door or chain."""
+"""How the one port of a node is written: `wss://host:port`, with a pin for a join endpoint or chain."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from typing import Final
 
 SCHEME: Final = "wss"
 PREFIX: Final = f"{SCHEME}://"
-DOOR, CHAIN, LINK = "door", "chain", "link"
-SERVICES: Final = (DOOR, CHAIN, LINK)
+JOIN_ENDPOINT, CHAIN, LINK = "door", "chain", "link"
+SERVICES: Final = (JOIN_ENDPOINT, CHAIN, LINK)
 """What a port offers, each under the path of its name."""
 
 
 def is_one_port(address: str | None) -> bool:
-    """Return whether the address of a node, a relay or a door is that of a one port."""
+    """Return whether the address of a node, a relay or a join endpoint is that of a one port."""
     return address is not None and address.startswith(PREFIX)
 
 

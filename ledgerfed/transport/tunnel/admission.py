@@ -7,7 +7,7 @@
 3. The port sends ADMITTED, or closes with a `Refusal`. All later messages are bytes of the inner TLS.
 
 A proxy that opens the outer TLS could take over an admitted connection. It gains nothing: chain and links
-demand the key again in the inner TLS, and the door the invitation's secret.
+demand the key again in the inner TLS, and the join endpoint the invitation's secret.
 """
 
 from __future__ import annotations

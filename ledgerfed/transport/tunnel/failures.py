@@ -16,7 +16,7 @@ from typing import Final
 from websockets.exceptions import ConnectionClosed, InvalidProxyStatus, InvalidStatus, ProxyError
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.transport.tunnel.address import DOOR
+from ledgerfed.transport.tunnel.address import JOIN_ENDPOINT
 from ledgerfed.transport.tunnel.admission import Refusal
 
 
@@ -135,7 +135,9 @@ class Route:
             case InvalidStatus():
                 return self._answered(error.response.status_code, is_connected=True)
             case ConnectionClosed() if error.rcvd is not None and error.rcvd.code == Refusal.STRANGER:
-                return self.failure(Cause.NOT_INVITED if self.service == DOOR else Cause.NOT_A_MEMBER)
+                return self.failure(
+                    Cause.NOT_INVITED if self.service == JOIN_ENDPOINT else Cause.NOT_A_MEMBER
+                )
             case ConnectionClosed() if error.rcvd is not None and error.rcvd.code in _REFUSALS:
                 return self.failure(_REFUSALS[error.rcvd.code], "it speaks another version")
             case ssl.SSLCertVerificationError() if getattr(error, "verify_code", 2) in _UNKNOWN_ISSUER:

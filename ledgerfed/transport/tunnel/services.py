@@ -1,7 +1,7 @@
 """What the nodes of this process offer on their one ports, and to whom.
 
-A node's door, chain and links begin and end at different times, each on a loopback port that the system
-picks. They meet the node's port here, under the pin of its key.
+A node's join endpoint, chain and links begin and end at different times, each on a loopback port that the
+system picks. They meet the node's port here, under the pin of its key.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""HTTP sessions with the door or the chain of a node, on a port of their own or on its one port."""
+"""HTTP sessions with the join endpoint or the chain of a node, on a port of their own or on its one port."""
 
 from __future__ import annotations
 

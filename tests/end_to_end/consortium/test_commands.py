@@ -18,7 +18,7 @@ from ledgerfed.cli.app import app
 from ledgerfed.display.remedies import OF_MEMBERS, OF_RESULTS, OF_RULES, in_study
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, WaitTimeoutError
 from ledgerfed.membership.ballot_box import BallotBox, Count, Standing
-from ledgerfed.membership.endpoint_note import DoorNote, write_door_note
+from ledgerfed.membership.endpoint_note import EndpointNote, write_endpoint_note
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, peers_of, write_federation_file
 from ledgerfed.membership.motions import Removal
 from ledgerfed.membership.studies.genesis import configuration_of, settings_of
@@ -296,7 +296,7 @@ def test_a_root_study_is_listed_meant_by_default_and_can_be_succeeded(one):
     write_federation_file(
         home / FOUNDED, replace(require_founded(home), configuration=root.configuration(5, 1.0))
     )
-    write_door_note(home, DoorNote(root, ""))
+    write_endpoint_note(home, EndpointNote(root, ""))
     listed = typed(one, "south", "study list --json").document["studies"]
     assert [(study["name"], study["is_root"]) for study in listed] == [("first", True), ("visits", False)]
     assert typed(one, "south", "config show --json").document["name"] == "first"

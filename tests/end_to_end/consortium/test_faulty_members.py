@@ -17,7 +17,7 @@ from ledgerfed.node.runtime.studies.exchange import DOSSIER, INVENTORY, StudyExc
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.charter import SignedProposal, SignedStart, Stance, Start, study_digest
 from ledgerfed.protocol.signature import sign_digest
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.transport import InProcessTransport
 
 TABLES = Path(__file__).parents[3] / "docs" / "tutorial"
@@ -71,7 +71,7 @@ def pair(founded_on_paper, tmp_path):
     "later",
     [
         [answer(1, number=2, least=5)],
-        [answer(1, number=2, stake=Stake(8))],
+        [answer(1, number=2, stake=DeclaredSize(8))],
         [answer(1, Stance.DECLINE)],
         [answer(1, Stance.DECLINE), answer(1, number=3)],
         [answer(1, Stance.LEAVE), answer(1, number=3)],

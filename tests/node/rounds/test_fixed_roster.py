@@ -11,7 +11,7 @@ from support.consensus.sum_recorder import STEPS, Recorder, step_of, until_kille
 from support.statistics.small_study import TOTALS, Figures, totals_config
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.declared_sizes import stakes_among, with_roster
+from ledgerfed.membership.declared_sizes import sizes_among, with_roster
 from ledgerfed.node.rounds.reporting import ALL_SPENT
 from ledgerfed.node.rounds.secure.cohort import IN_DOUBT, NOT_AGREED, OTHER_ROWS
 from ledgerfed.node.rounds.summing import summing
@@ -19,9 +19,9 @@ from ledgerfed.node.rounds.task import OwnRows, Summands
 from ledgerfed.node.runtime.health.attendance import roster_summary
 from ledgerfed.node.runtime.health.standing import RosterSummary
 from ledgerfed.node.runtime.summing import totals_of
-from ledgerfed.node.training.answers import COMPLETE, NO_STAKE, AnsweringTask
+from ledgerfed.node.training.answers import COMPLETE, NO_SIZE, AnsweringTask
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.totals import Stake, progress_of
+from ledgerfed.protocol.totals import DeclaredSize, progress_of
 from ledgerfed.protocol.transcript import Phase
 
 OWNER = demo_key(11, 5)
@@ -73,7 +73,7 @@ class Study:
         world, members = self.world, [*self.world.view().members]
         members[index] = VACANT
         world.announce(
-            with_roster(world.config, stakes_among(world.config, members), (0, 1, 2, 3)), {index: VACANT}
+            with_roster(world.config, sizes_among(world.config, members), (0, 1, 2, 3)), {index: VACANT}
         )
         world.run(99, until=lambda: all(agent.view.epoch.number for agent in world.agents.values()))
         for agent in world.agents.values():
@@ -98,7 +98,9 @@ def exact(*figures):
 @pytest.fixture
 def study(new_world):
     def found(*further, hidden=True):
-        return Study(new_world, (Stake(4), Stake(8), Stake(64), Stake(8), *further), hidden)
+        return Study(
+            new_world, (DeclaredSize(4), DeclaredSize(8), DeclaredSize(64), DeclaredSize(8), *further), hidden
+        )
 
     return found
 
@@ -106,7 +108,7 @@ def study(new_world):
 @pytest.mark.ci
 @pytest.mark.parametrize("hidden", [True, slow(False)])
 def test_a_plan_waits_for_a_member_that_is_down_and_ends_after_its_last_sum(study, hidden):
-    found = study(Stake(0), hidden=hidden)
+    found = study(DeclaredSize(0), hidden=hidden)
     found.play(1)
     found.kill(3)
     found.idle()
@@ -119,7 +121,7 @@ def test_a_plan_waits_for_a_member_that_is_down_and_ends_after_its_last_sum(stud
     found.idle(2)
     assert found.totals() == exact(1, 2, 3, 4)
     assert all(agent.is_finished() for agent in found.world.agents.values())
-    assert (found.why(0), found.why(4), found.summary().is_complete) == (COMPLETE, NO_STAKE, True)
+    assert (found.why(0), found.why(4), found.summary().is_complete) == (COMPLETE, NO_SIZE, True)
     assert "commit" not in found.world.steps(4) + found.world.steps(round_number=3)
     found.world.assert_one_history()
 
@@ -172,7 +174,7 @@ def test_a_member_answers_from_no_other_rows_than_at_first(study, hidden):
 @pytest.mark.slow
 @BOTH_MODES
 def test_a_member_that_lost_its_journal_must_state_that_its_rows_are_the_same(study, hidden):
-    found = study(Stake(8), hidden=hidden)
+    found = study(DeclaredSize(8), hidden=hidden)
     found.play(1)
     found.kill(1)
     shutil.rmtree(found.world.directory / "1")
@@ -188,7 +190,7 @@ def test_a_member_that_lost_its_journal_must_state_that_its_rows_are_the_same(st
 
 
 def test_a_member_sends_nothing_under_an_agreement_that_it_has_not_given(study):
-    found = study(Stake(8, allows_restart=True))
+    found = study(DeclaredSize(8, allows_restart=True))
     found.start(4, allows_restart=False)
     found.idle(2)
     assert found.why(4) == NOT_AGREED
@@ -198,7 +200,7 @@ def test_a_member_sends_nothing_under_an_agreement_that_it_has_not_given(study):
 @pytest.mark.slow
 @BOTH_MODES
 def test_a_plan_starts_again_without_a_member_that_has_agreed(study, hidden):
-    found = study(Stake(8, allows_restart=True), hidden=hidden)
+    found = study(DeclaredSize(8, allows_restart=True), hidden=hidden)
     found.play(1)
     assert found.summary().dispensable == (4,)
     found.kill(4)
@@ -210,7 +212,7 @@ def test_a_plan_starts_again_without_a_member_that_has_agreed(study, hidden):
 @pytest.mark.slow
 @BOTH_MODES
 def test_a_plan_halts_without_a_member_that_has_not_agreed(study, hidden):
-    found = study(Stake(8), hidden=hidden)
+    found = study(DeclaredSize(8), hidden=hidden)
     found.play(1)
     found.kill(4)
     found.remove(4)
@@ -223,7 +225,7 @@ def test_a_plan_halts_without_a_member_that_has_not_agreed(study, hidden):
 
 @pytest.mark.slow
 def test_a_plan_starts_without_a_member_of_which_no_share_has_left(study):
-    found = study(Stake(8))
+    found = study(DeclaredSize(8))
     found.kill(4)
     found.idle(3)
     found.remove(4)
@@ -234,7 +236,7 @@ def test_a_plan_starts_without_a_member_of_which_no_share_has_left(study):
 @pytest.mark.slow
 def test_a_sum_that_was_opened_and_never_certified_binds_the_roster_too(study):
     """The model has no trace of that sum, so only the journals can refuse; one is enough."""
-    found = study(Stake(8))
+    found = study(DeclaredSize(8))
     found.network.fault = lambda message, _: () if step_of(message) == "signature" else (0,)
     found.world.run(1)
     found.world.heal()

@@ -13,7 +13,7 @@ import pytest
 from support.harness.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, TransactionRevertedError
-from ledgerfed.membership.announcements import BULLETIN, Bulletin, with_peer
+from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement, with_peer
 from ledgerfed.membership.ballot_box import Ballot, BallotBox, Vote, open_motions
 from ledgerfed.membership.federation_file import (
     FOUNDED,
@@ -22,7 +22,7 @@ from ledgerfed.membership.federation_file import (
     write_federation_file,
 )
 from ledgerfed.membership.invitation import fingerprint
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.motions import Admission, Removal
 from ledgerfed.node.rounds.messages import BALLOT
 from ledgerfed.node.runtime import repeating
@@ -112,7 +112,7 @@ class Members:
         return ended.out
 
     def ask(self, index: int, name: str, peer: Peer) -> None:
-        GuestBook(self.home(index)).change(name, lambda _: Guest(bytes(16), peer))
+        Invitees(self.home(index)).change(name, lambda _: Invitee(bytes(16), peer))
 
     def approve(self, index: int, name: str, **options: object) -> list[dict[str, object]]:
         home = self.home(index)
@@ -309,7 +309,7 @@ def test_no_single_member_renames_another_or_votes_for_it(members: Members) -> N
     file, transport = members.file(1), members.world.transport
     for index in (1, 5):
         file = with_peer(file, index, replace(file.members[index], name=f"not {index}"))
-    transport.publish(BULLETIN, 4, Bulletin(1, file).to_bytes())
+    transport.publish(ANNOUNCEMENT, 4, FileAnnouncement(1, file).to_bytes())
     forged = tuple(Vote(key(index).address, Removal(1), bytes(64) + b"\x1b") for index in range(5))
     for data in (b"[]", b'{"votes":[{"motion":{"kind":[]}}]}', Ballot(forged).to_bytes()):
         transport.publish(BALLOT, 4, data)

@@ -16,19 +16,19 @@ from support.harness.ports import reserved_port
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConflictError, WaitTimeoutError, WrongServerError
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.endpoint_note import DoorNote, read_door_note, write_door_note
-from ledgerfed.membership.endpoint_notices import DoorNotice, Expected, write_notices
+from ledgerfed.membership.endpoint_note import EndpointNote, read_endpoint_note, write_endpoint_note
+from ledgerfed.membership.endpoint_notices import EndpointNotice, Expected, write_notices
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitation import Invitation, node_document, write_question
-from ledgerfed.membership.invitees import GuestBook, invited
+from ledgerfed.membership.invitees import Invitees, invited
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import ASKED, MEMBER, reception
 from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.node.runtime import founder as founders_node
 from ledgerfed.node.runtime.control import Control
-from ledgerfed.node.runtime.members.inviting import pinned_door
-from ledgerfed.node.runtime.members.join_endpoint import founders_door
+from ledgerfed.node.runtime.members.inviting import pinned_endpoint
+from ledgerfed.node.runtime.members.join_endpoint import founders_endpoint
 from ledgerfed.node.runtime.members.node_endpoint import host_of
 from ledgerfed.node.runtime.progress import CallbackReporter
 from ledgerfed.node.runtime.storage.directory import Startup, founded, own_signer, remember
@@ -71,7 +71,7 @@ def doors() -> dict[str, int]:
         write_federation_file(
             home / FOUNDED, FederationFile(*place, DECISIONS.configuration(4, 1.0), (*members,))
         )
-        write_door_note(home, DoorNote(DECISIONS, "https://north.example/eth"))
+        write_endpoint_note(home, EndpointNote(DECISIONS, "https://north.example/eth"))
         keep_private(home)
     return ports
 
@@ -90,7 +90,7 @@ def _refusal(*command: str) -> str:
 
 def _open(name: str, port: int):
     home = Path(name)
-    host = partial(host_of, home, own_signer(home), read_door_note(home))
+    host = partial(host_of, home, own_signer(home), read_endpoint_note(home))
     return reception(host, "127.0.0.1", port, TlsKey(own_signer(home)).server_context())
 
 
@@ -103,7 +103,7 @@ def _seat(home: str, index: int, peer: Peer) -> None:
 @contextmanager
 def _founders_door(founder: Founder):
     said = []
-    with founders_door(
+    with founders_endpoint(
         Path("north"), founder, "http://a", "http://a,http://b", Control(CallbackReporter(said.append))
     ):
         yield [event.detail for event in said if event.name == "not private"]
@@ -120,18 +120,18 @@ def test_a_new_federation_is_private_and_its_door_is_the_pinned_one(founder: Fou
             ask(replace(invitation, url=other), ASKING)
         with pytest.raises(WaitTimeoutError, match="send you a new line"):
             ask(replace(invitation, url=founder.url), ASKING)
-    assert GuestBook(Path("north")).read()["south"].node is None
+    assert Invitees(Path("north")).read()["south"].node is None
 
 
 def test_an_invitation_of_an_earlier_release_still_works_and_the_founder_is_told(founder: Founder) -> None:
     home = Path("north")
     address = own_signer(home).address
-    earlier = invited(GuestBook(home), "south", founder.url, address)
+    earlier = invited(Invitees(home), "south", founder.url, address)
     assert _invite("south", "north") == earlier
     with _founders_door(founder) as (warning,):
         assert ask(earlier, ASKING).state == ASKED
     assert "`ledgerfed up --private`" in warning
-    answer = host_of(home, own_signer(home), read_door_note(home)).answer(write_question(earlier, {}))
+    answer = host_of(home, own_signer(home), read_endpoint_note(home)).answer(write_question(earlier, {}))
     assert b'"chain":"http://a"' in answer, "a released partner takes one endpoint"
 
 
@@ -179,7 +179,7 @@ def test_a_member_without_an_open_port_is_told_what_to_do() -> None:
     said = _refusal("invite", "fifth", "--dir", "west")
     assert ("--door HOST:PORT" in said, "(north)" in said) == (True, True)
     assert "got 'west.example'" in _refusal("invite", "fifth", "--dir", "west", "--door", "west.example")
-    assert GuestBook(Path("west")).read() == {}
+    assert Invitees(Path("west")).read() == {}
     invitation = _invite("fifth", "west", "--door", "west.example:9101")
     assert invitation.url.startswith("https://west.example:9101#sha256=")
     assert _invite("fifth", "west") == invitation
@@ -206,19 +206,19 @@ def test_another_door_answers_for_an_absent_inviter_while_the_invitation_stands(
     doors: dict[str, int],
 ) -> None:
     south, east = Path("south"), Path("east")
-    door = pinned_door(f"127.0.0.1:{doors['east']}", own_signer(east))
-    write_notices(south, {own_signer(east).address: DoorNotice(door)})
+    door = pinned_endpoint(f"127.0.0.1:{doors['east']}", own_signer(east))
+    write_notices(south, {own_signer(east).address: EndpointNotice(door)})
     invitation = _invite("fifth", "south")
-    expected = DoorNotice("", {"fifth": Expected(keccak(invitation.token))})
+    expected = EndpointNotice("", {"fifth": Expected(keccak(invitation.token))})
     with _open("east", doors["east"]):
         write_notices(east, {own_signer(south).address: expected})
         welcome = ask(invitation, ASKING)
         assert (welcome.state, welcome.keeper) == (ASKED, own_signer(east).address)
-        assert not GuestBook(east).read()["fifth"].approved
+        assert not Invitees(east).read()["fifth"].approved
         for wrong in (replace(invitation, secret=bytes(16)), replace(invitation, name="sixth")):
             with pytest.raises(WaitTimeoutError):
                 ask(wrong)
-        for void in ({own_signer(south).address: DoorNotice()}, {NEWCOMER.address: expected}):
+        for void in ({own_signer(south).address: EndpointNotice()}, {NEWCOMER.address: expected}):
             write_notices(east, void)  # it is revoked, or the inviter is no member
             with pytest.raises(WaitTimeoutError):
                 ask(invitation)

@@ -13,10 +13,10 @@ import pytest
 from support.harness.waiting import PATIENCE, until
 
 import ledgerfed as lf
-from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.endpoint_notices import read_notices
 from ledgerfed.membership.invitation import Invitation
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import Invitees
 from ledgerfed.node.runtime.storage.directory import founded, free_ports, own_signer
 from ledgerfed.store.privacy import is_private
 
@@ -74,12 +74,14 @@ def test_a_partners_invitation_outlasts_its_node(tmp_path: Path, monkeypatch: py
 
         nodes.start("fifth", lf.join, line, "west.csv")
         key = nodes.said("fifth", "key").fields["key"]
-        (keeper,) = (home for home in (north, east) if "fifth" in GuestBook(home).read())
+        (keeper,) = (home for home in (north, east) if "fifth" in Invitees(home).read())
         lf.approve("fifth", key, directory=keeper)
         assert nodes.said("fifth", "started").fields["node"] == 4
-        until(lambda: GuestBook(keeper).read()["fifth"].arrived and read_door_note(west))
+        until(lambda: Invitees(keeper).read()["fifth"].arrived and read_endpoint_note(west))
     assert founded(fifth).members[4].address == own_signer(fifth).address
     assert (
-        read_door_note(west).decisions == read_door_note(fifth).decisions == read_door_note(north).decisions
+        read_endpoint_note(west).decisions
+        == read_endpoint_note(fifth).decisions
+        == read_endpoint_note(north).decisions
     )
     assert all(map(is_private, (north, south, east, west, fifth)))

@@ -13,8 +13,8 @@ from ledgerfed.consensus.totals.quantities import decode
 from ledgerfed.node.runtime.summing import totals_of
 from ledgerfed.node.simulation.loop import Until, play_rounds
 from ledgerfed.node.simulation.sum_run import SumRun
-from ledgerfed.node.training.answers import COMPLETE, NO_STAKE, AnsweringTask, Onlooker
-from ledgerfed.protocol.totals import MAX_SIZE, FixedPlan, Quantity, Stake, progress_of
+from ledgerfed.node.training.answers import COMPLETE, NO_SIZE, AnsweringTask, Onlooker
+from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize, FixedPlan, Quantity, progress_of
 
 
 @dataclass(frozen=True)
@@ -54,11 +54,11 @@ def test_a_member_declares_its_size_and_spends_nothing():
 
 
 def test_a_complete_plan_and_a_size_of_0_are_no_faults():
-    config = totals_config(hidden=True, stakes=(*STAKES, Stake(0)))
+    config = totals_config(hidden=True, stakes=(*STAKES, DeclaredSize(0)))
     run = SumRun(config, [*(AnsweringTask(Figures(1)) for _ in STAKES), Onlooker()])
     assert len(played(run).decided) == 2
     run.play()
-    assert {one.why for one in run.sat_out} == {COMPLETE, NO_STAKE}
+    assert {one.why for one in run.sat_out} == {COMPLETE, NO_SIZE}
 
 
 @given(
@@ -69,7 +69,7 @@ def test_a_complete_plan_and_a_size_of_0_are_no_faults():
 def test_reals_on_their_bound_pass_and_keep_the_precision_of_floats(bound, sizes, direction):
     quantity, unit = Quantity("real", len(direction), bound), np.array(direction) / np.linalg.norm(direction)
     answers = [unit * float(bound * size) for size in sizes]
-    run = one_sum(quantity, [Given([one]) for one in answers], [*map(Stake, sizes)])
+    run = one_sum(quantity, [Given([one]) for one in answers], [*map(DeclaredSize, sizes)])
     assert not run.sat_out
     (found,) = decode([quantity], progress_of(run.model()).sums[0].total, largest=max(sizes))
     for total, parts in zip(found, zip(*answers, strict=True), strict=True):

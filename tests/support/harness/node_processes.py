@@ -20,7 +20,7 @@ from ledgerfed.cli.app import run
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.source import Source
-from ledgerfed.membership.endpoint_note import DoorNote, write_door_note
+from ledgerfed.membership.endpoint_note import EndpointNote, write_endpoint_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings_file import write_founder
@@ -170,7 +170,7 @@ class Federation:
             place, family = Source(str(self.table(index)), "riders"), FAMILIES[index % len(FAMILIES)]
             startup = Startup(self.url, f"127.0.0.1:{port}", place, 0, decisions.horizon, Links())
             remember(home, replace(startup, family=family))
-            write_door_note(home, DoorNote(decisions, self.url))
+            write_endpoint_note(home, EndpointNote(decisions, self.url))
 
     @property
     def decisions(self) -> Path:

@@ -28,7 +28,7 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Manifest, Outcome, Reason
 from ledgerfed.protocol.task import TaskId
-from ledgerfed.protocol.totals import FixedPlan, Progress, Quantity, Stake
+from ledgerfed.protocol.totals import DeclaredSize, FixedPlan, Progress, Quantity
 from support.histories.audited_federation import Walk
 from support.histories.sum_walk import SumWalk
 
@@ -39,12 +39,22 @@ PLAN = FixedPlan(
         (Quantity("count", 1, 2),),
     )
 )
-STAKES = (Stake(64), Stake(4), Stake(256), Stake(64, allows_restart=True), Stake(16))
+STAKES = (
+    DeclaredSize(64),
+    DeclaredSize(4),
+    DeclaredSize(256),
+    DeclaredSize(64, allows_restart=True),
+    DeclaredSize(16),
+)
 DEFECTS = TaskId("defects", "1")
 
 
 def plan_config(
-    *, hidden: bool, basis: bytes = PLAN.to_bytes(), stakes: Sequence[Stake] = STAKES, task: TaskId = DEFECTS
+    *,
+    hidden: bool,
+    basis: bytes = PLAN.to_bytes(),
+    stakes: Sequence[DeclaredSize] = STAKES,
+    task: TaskId = DEFECTS,
 ) -> FederationConfig:
     """Return the configuration of a plan whose first four members are the committee."""
     config = sum_configuration(name="plants", basis=basis, task=task, stakes=stakes, hidden=hidden, holders=4)

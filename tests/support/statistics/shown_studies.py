@@ -14,7 +14,7 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, Peer, 
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store import open_store
 from ledgerfed.store.indexer import Finality, observe
 from ledgerfed.tasks.statistics.answers import SiteAnswers
@@ -81,7 +81,7 @@ def walk_of(
         AnsweringTask(SiteAnswers(plan, rows_of(own, plan, place="rows"), keccak(word(index))))
         for index, own in enumerate(sites)
     ]
-    stakes = [Stake(1 << len(own).bit_length(), index == 3) for index, own in enumerate(sites)]
+    stakes = [DeclaredSize(1 << len(own).bit_length(), index == 3) for index, own in enumerate(sites)]
     task = TaskId(STATISTICS, "1")
     return PlanWalk(plan_config(hidden=hidden, basis=plan.to_bytes(), stakes=stakes, task=task), tasks)
 

@@ -24,7 +24,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import GlobalModel, decode_model, encode_model
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import FixedPlan, Quantity, Stake
+from ledgerfed.protocol.totals import DeclaredSize, FixedPlan, Quantity
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
@@ -32,7 +32,7 @@ from support.harness.shared_fixtures import made_once
 
 NAMES = ("north", "south", "east", "west")
 ROWS = (120, 60, 200, 30)
-STAKES = (Stake(128), Stake(64), Stake(256), Stake(32))
+STAKES = (DeclaredSize(128), DeclaredSize(64), DeclaredSize(256), DeclaredSize(32))
 COLUMNS = {
     "age": {"range": [18, 100]},
     "days": {"range": [0, 400]},

@@ -10,7 +10,7 @@ from ledgerfed.ledger.keys import signer_of
 from ledgerfed.transport.front import Front, FrontSettings
 from ledgerfed.transport.member_tls import MemberTls
 from ledgerfed.transport.tls import TlsKey
-from ledgerfed.transport.tunnel.address import CHAIN, DOOR
+from ledgerfed.transport.tunnel.address import CHAIN, JOIN_ENDPOINT
 from ledgerfed.transport.tunnel.services import Service, offering
 from ledgerfed.transport.tunnel.session import session_at
 from support.harness.waiting import PATIENCE
@@ -61,7 +61,7 @@ def one_port(**files):
         door = Service(
             stack.enter_context(_echo(key.server_context())), lambda _: False, made.invitations.copy
         )
-        for name, service in ((CHAIN, chain), (DOOR, door)):
+        for name, service in ((CHAIN, chain), (JOIN_ENDPOINT, door)):
             stack.enter_context(offering(key, name, service))
         made.place = f"127.0.0.1:{made.number}"
         made.url = f"wss://{made.place}{key.pin}"

@@ -13,7 +13,7 @@ from support.network.networks import tiny_federation
 from ledgerfed.compat.python.founding import require_suitable
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.membership.endpoint_note import DoorNote
+from ledgerfed.membership.endpoint_note import EndpointNote
 from ledgerfed.membership.epochs import resized
 from ledgerfed.membership.founder_file import NO_TABLE
 from ledgerfed.membership.own_client import OwnClient, named_options
@@ -86,7 +86,7 @@ def test_the_settings_that_init_writes_give_the_same_model_from_any_folder(monke
 def test_partners_are_told_the_terms_and_no_code() -> None:
     FILE.write_text(BY_HAND.format("stale_rounds = 3\nscore_seconds = 900", "options = {secret = 1}"))
     decisions = replace(read_founder(FILE).decisions, basis=tiny_federation()[0].network)
-    told = str(DoorNote(decisions, "").document())
+    told = str(EndpointNote(decisions, "").document())
     assert ("client" in told, "secret" in told) == (False, False)
     assert NetworkDecisions.from_document(decisions.document()) == decisions
     config = decisions.configuration(4, 2.0)

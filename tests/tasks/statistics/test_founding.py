@@ -21,7 +21,7 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.declared_sizes import founding_roster
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.progress import CallbackReporter
@@ -29,7 +29,7 @@ from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import own_signer
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.transport import Peer
 
@@ -84,7 +84,7 @@ def found_by_hand() -> FederationFile:
     addresses = [own_signer(HOME).address, *(demo_key(5, index).address for index in range(3))]
     peers = [Peer(address, name=f"site{index}") for index, address in enumerate(addresses)]
     planned = read_founder(FILE).decisions.configuration(4, 1.0)
-    config = founding_roster(planned, [replace(peer, stake=Stake(16)) for peer in peers])
+    config = founding_roster(planned, [replace(peer, stake=DeclaredSize(16)) for peer in peers])
     file = FederationFile(Federation(31337, b"\x07" * 20), 3, b"\x01" * 32, config, tuple(peers))
     write_federation_file(HOME / FOUNDED, file)
     return file
@@ -176,8 +176,8 @@ def test_init_refuses_what_a_study_has_no_use_for_and_writes_nothing(arguments, 
 @contextmanager
 def door(file: FederationFile | None = None):
     """Yield an invitation to the study of FILE, and its inviter's guest book."""
-    founder, secret, book = demo_key(8, 0), bytes(16), GuestBook(HOME)
-    book.change("south", lambda _: Guest(secret))
+    founder, secret, book = demo_key(8, 0), bytes(16), Invitees(HOME)
+    book.change("south", lambda _: Invitee(secret))
     host = Host(founder, book, read_founder(FILE).decisions, "http://127.0.0.1:1", lambda: file)
     with answering(lambda _, question: (200, json.loads(host.answer(question)))) as url:
         yield Invitation("south", url, founder.address, secret).to_text(), book
@@ -206,7 +206,7 @@ def test_a_partner_hears_plan_terms_and_size_before_it_asks_and_the_approver_see
     assert "table1: Table 1 of age, by arm" in heard["analysis"]
     assert "counts below 3 are redacted" in heard["disclosure"]
     assert "your size is 16" in heard["size"]
-    assert book.read()["south"].node.stake == Stake(16, allows_restart=True)
+    assert book.read()["south"].node.stake == DeclaredSize(16, allows_restart=True)
     approved = ok("approve", "south", "--yes", "--json")
     assert "south states the size 16, and allows a restart without it" in approved.err
     assert approved.document["guests"]["size"] == ["16"]
@@ -290,7 +290,10 @@ def test_before_the_first_sum_a_member_sees_the_sizes_and_that_all_analyses_run(
         member.withdraw("p1")
     assert "site0 16, site1 16" in ok("config", "show").out
     assert "(min_cell) is 3" in ok("terms").out
-    assert called("status", "--json").document["roster"][0] == {"member": "site0", **Stake(16).document()}
+    assert called("status", "--json").document["roster"][0] == {
+        "member": "site0",
+        **DeclaredSize(16).document(),
+    }
 
 
 @pytest.mark.parametrize(

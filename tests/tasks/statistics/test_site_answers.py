@@ -15,7 +15,7 @@ from ledgerfed.node.simulation.loop import Until, play_task
 from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.task import STATISTICS, TaskId
-from ledgerfed.protocol.totals import Ask, Quantity, Stake, progress_of
+from ledgerfed.protocol.totals import Ask, DeclaredSize, Quantity, progress_of
 from ledgerfed.tasks.statistics import likelihoods
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan
@@ -190,7 +190,7 @@ def test_full_sites_with_all_rows_in_one_corner_finish_every_analysis():
         name="corners",
         basis=plan.to_bytes(),
         task=TaskId(STATISTICS, "1"),
-        stakes=[Stake(32)] * 5,
+        stakes=[DeclaredSize(32)] * 5,
         hidden=True,
     )
     sites = [SiteAnswers(plan, rows_of(frame, plan, place="site"), bytes(32)) for frame in frames]

@@ -18,7 +18,7 @@ from ledgerfed.node.runtime.storage.directory import own_signer
 from ledgerfed.transport import front
 from ledgerfed.transport.tls import TlsKey
 from ledgerfed.transport.tunnel import services
-from ledgerfed.transport.tunnel.address import CHAIN, DOOR, LINK
+from ledgerfed.transport.tunnel.address import CHAIN, JOIN_ENDPOINT, LINK
 from ledgerfed.transport.tunnel.failures import Cause, DialError
 from ledgerfed.transport.tunnel.session import session_at
 
@@ -39,7 +39,7 @@ def passing_as(admitted, inside):
 def test_megabytes_pass_unchanged_both_ways(port):
     data = os.urandom(3_000_000)
     assert echoed(port.url, member(1).key, data=data) == data
-    assert echoed(port.url, INVITATION, DOOR) == b"hello"
+    assert echoed(port.url, INVITATION, JOIN_ENDPOINT) == b"hello"
 
 
 @pytest.mark.threat("G1")
@@ -47,8 +47,8 @@ def test_a_stranger_gets_neither_chain_nor_door(port):
     stranger = member(3).key
     assert refusal(port.url, stranger) is Cause.NOT_A_MEMBER
     assert refusal(port.url, INVITATION) is Cause.NOT_A_MEMBER
-    assert refusal(port.url, stranger, DOOR) is Cause.NOT_INVITED
-    assert refusal(port.url, b"\x02" * 32, DOOR) is Cause.NOT_INVITED
+    assert refusal(port.url, stranger, JOIN_ENDPOINT) is Cause.NOT_INVITED
+    assert refusal(port.url, b"\x02" * 32, JOIN_ENDPOINT) is Cause.NOT_INVITED
     assert refusal(port.url, member(1).key, LINK) is Cause.NOT_OFFERED
 
 
@@ -84,17 +84,17 @@ def test_who_takes_over_an_admitted_connection_fails_at_the_inner_tls(port):
 @pytest.mark.threat("G2")
 def test_a_port_that_passes_a_caller_to_another_key_gets_no_request(port):
     settings = front.FrontSettings(bind="127.0.0.1:0", host="127.0.0.1")
-    claimed, (_, door) = member(3).key, services.offered(member(0).key.pin, DOOR)
+    claimed, (_, door) = member(3).key, services.offered(member(0).key.pin, JOIN_ENDPOINT)
     with (
         closing(front.Front(claimed, settings, "")) as other,
-        services.offering(claimed, DOOR, door),
+        services.offering(claimed, JOIN_ENDPOINT, door),
         pytest.raises(WrongServerError),
     ):
-        echoed(f"wss://127.0.0.1:{other.port}{claimed.pin}", INVITATION, DOOR)
+        echoed(f"wss://127.0.0.1:{other.port}{claimed.pin}", INVITATION, JOIN_ENDPOINT)
 
 
 @pytest.mark.threat("G3")
-@pytest.mark.parametrize("service", [CHAIN, DOOR])
+@pytest.mark.parametrize("service", [CHAIN, JOIN_ENDPOINT])
 def test_a_removed_member_or_revoked_invitation_loses_an_open_connection(port, monkeypatch, service):
     monkeypatch.setattr(front, "CHECK_SECONDS", 0.01)
     session, place = session_at(port.url, service, member(1).key if service == CHAIN else INVITATION)

@@ -13,7 +13,7 @@ from websockets.exceptions import ConnectionClosed
 from ledgerfed.transport import arrivals, front
 from ledgerfed.transport.arrivals import Allowance, source_of
 from ledgerfed.transport.peer import pass_digest
-from ledgerfed.transport.tunnel.address import CHAIN, DOOR
+from ledgerfed.transport.tunnel.address import CHAIN, JOIN_ENDPOINT
 from ledgerfed.transport.tunnel.admission import Refusal
 from ledgerfed.transport.tunnel.carrying import MAX_FRAME_BYTES, hang_up
 from ledgerfed.transport.tunnel.dial import dial
@@ -131,7 +131,7 @@ def test_the_allowance_comes_back_with_time():
 @pytest.mark.parametrize("limit", ["MAX_CONNECTIONS", "MAX_OF_MEMBER", "MAX_OF_INVITEE"])
 def test_admitted_connections_are_limited(port, monkeypatch, limit):
     monkeypatch.setattr(front, limit, 2)
-    service, credential = (DOOR, INVITATION) if limit == "MAX_OF_INVITEE" else (CHAIN, member(1).key)
+    service, credential = (JOIN_ENDPOINT, INVITATION) if limit == "MAX_OF_INVITEE" else (CHAIN, member(1).key)
     held = [in_loop(dial(Target(port.place, service), credential)) for _ in range(2)]
     with pytest.raises(DialError) as raised:
         echoed(port.url, credential, service)

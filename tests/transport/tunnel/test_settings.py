@@ -12,7 +12,7 @@ from support.transport.authorities import Authority
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, StoreError
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
 from ledgerfed.membership.invitation import Invitation, token_of
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.chain.move import chain_address
@@ -163,11 +163,11 @@ def test_an_authority_may_be_saved_as_windows_does(tmp_path, encoding):
 @pytest.mark.threat("G3")
 def test_the_invitation_of_a_member_that_has_left_opens_no_port(written, tmp_path):
     home = on_paper(tmp_path).home("north")
-    file, book = require_founded(home), GuestBook(home)
+    file, book = require_founded(home), Invitees(home)
     guests = {
-        "new": Guest(b"n" * 16),
-        "south": Guest(b"s" * 16, file.members[1], approved=True, arrived=True),
-        "gone": Guest(b"g" * 16, Peer(b"\x09" * 20), approved=True, arrived=True),
+        "new": Invitee(b"n" * 16),
+        "south": Invitee(b"s" * 16, file.members[1], approved=True, arrived=True),
+        "gone": Invitee(b"g" * 16, Peer(b"\x09" * 20), approved=True, arrived=True),
     }
     for name, guest in guests.items():
         book.change(name, lambda _, guest=guest: guest)

@@ -24,7 +24,7 @@ from ledgerfed.node.training.answers import halted_by
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 
 if TYPE_CHECKING:
     from ledgerfed.store.journal import Journal
@@ -51,7 +51,7 @@ NOT_AGREED: Final = (
 class _Shown(Document):
     """The roster to which the member's first share went."""
 
-    stakes: tuple[Stake, ...]
+    stakes: tuple[DeclaredSize, ...]
 
     def missed_in(self, config: FederationConfig) -> tuple[int, ...]:
         """Return the members that a configuration lacks, and that had not agreed to a restart."""

@@ -1,4 +1,4 @@
-"""Secure sums in a node: an update is a hidden entry, scores are receipts, and a batch is news."""
+"""Secure sums in a node: an update is a hidden entry, scores are receipts, and a batch is new data."""
 
 from __future__ import annotations
 

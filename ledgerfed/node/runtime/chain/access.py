@@ -70,7 +70,7 @@ from ledgerfed.transport.zenoh_transport import ZenohTransport
 if TYPE_CHECKING:
     from ledgerfed.node.runtime.chain.hosting import Hosting
 
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 AWAKE: Final = "chain awake"
 """Asks the host not to let the chain rest; it does not say for which study."""
 
@@ -157,7 +157,7 @@ class ChainAccess:
         try:
             yield self._await_host(setup, self._place)
         except ChainAwayError:  # its host stopped while this node connected, such as for a move
-            self._control.pause(LOOK_SECONDS)
+            self._control.pause(POLL_SECONDS)
             raise Again from None
         finally:
             self._close_copy()
@@ -218,7 +218,7 @@ class ChainAccess:
                 if (host := seats.index(place.host)) == links.index:
                     self._stay_awake(host, b"")
                 else:
-                    links.request_bulk(host, AWAKE, b"", links.index, LOOK_SECONDS)
+                    links.request_bulk(host, AWAKE, b"", links.index, POLL_SECONDS)
 
     def _stay_awake(self, _sender: int, _data: bytes) -> bytes:
         if (hosting := self._hosting) is not None:
@@ -384,7 +384,7 @@ class _Meeting:
         self._transport.require_sound()
         _hand_out(self._transport, self._index, copy, place)
         if place.host != self._setup.signer.address or place.built:
-            self._control.pause(LOOK_SECONDS)
+            self._control.pause(POLL_SECONDS)
             return self._notes.look(place, away=True)
         from ledgerfed.node.runtime.chain.recovery import take_over
 
@@ -444,7 +444,7 @@ def await_chain(
         tell("waiting", f"{error} Trying again until it answers")
     with meanwhile():
         while True:
-            pause(LOOK_SECONDS)
+            pause(POLL_SECONDS)
             with suppress(ChainAwayError):
                 connected_chain_id(chain, None)
                 return

@@ -112,7 +112,7 @@ class Hosting:
         self._open.close()
 
     def _may_read(self, address: bytes) -> bool:
-        """The file lists a newcomer, and the founding members, before this node's next look at the chain."""
+        """The file lists a newcomer, and the founding members, before this node's next poll of the chain."""
         return address in self._senders or (
             (file := founded(self._home)) is not None and address in file.addresses
         )

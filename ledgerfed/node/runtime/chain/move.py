@@ -62,7 +62,7 @@ if TYPE_CHECKING:
 
 TOPIC: Final = f"{ASIDE}chain place"
 AFTER_FOUNDERS_NODE, AFTER_PARTNERS_NODE = 1, 2
-"""How far after its node's port a host serves the chain by default; a partner's door lies between."""
+"""How far after its node's port a host serves the chain by default; a join endpoint lies between."""
 SHORTEST_PAUSE, VOTING_PAUSE, LONGEST_PAUSE = 1.0, 4.0, 32.0
 """Seconds between a node's notes: while the chain is away, while its vote is open, and otherwise."""
 MANY: Final = 10
@@ -343,7 +343,7 @@ class ChainNotes:
                 self._tell.once("move", said, host=host, move=vote.number, votes=count, needed=needed)
 
     def _publish(self, note: Note, *, away: bool) -> None:
-        """Publish what has changed at once, and repeat it ever less often; not for ever if it is no news."""
+        """Publish what has changed at once, and repeat it ever less often; not for ever if it is not new."""
         longest = VOTING_PAUSE if note.vote else LONGEST_PAUSE
         if away:
             longest = SHORTEST_PAUSE

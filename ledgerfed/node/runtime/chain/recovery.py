@@ -55,7 +55,7 @@ from ledgerfed.transport import Links
 from ledgerfed.transport.peer import peer_url
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
-LOOK_SECONDS: Final = 1.0
+POLL_SECONDS: Final = 1.0
 TELL_SECONDS: Final = 5.0
 """A founder that waits longer for members says so."""
 ATTEMPTS: Final = 20
@@ -321,7 +321,7 @@ class _MemberCopies:
             except RivalsError as error:
                 self.tell("waiting", self.awaited.rivalry(error.sides))
                 while self.awaited.left_out() == left_out:
-                    self.pause(LOOK_SECONDS)
+                    self.pause(POLL_SECONDS)
 
     def _require_all_heard(self) -> None:
         self.awaited.has_studies = True
@@ -349,7 +349,7 @@ class _MemberCopies:
             elif now - began > TELL_SECONDS:
                 names = [self.file.names[member] for member in unheard]
                 self.tell.once("waiting", self.awaited.waiting(unheard), members=names)
-            self.pause(LOOK_SECONDS)
+            self.pause(POLL_SECONDS)
 
     def _blocks(self, member: int, first: int) -> Part:
         """Return blocks of a member's copy; WaitTimeoutError: it answers none of the ATTEMPTS."""
@@ -358,7 +358,7 @@ class _MemberCopies:
         for _ in range(ATTEMPTS - 1):
             with suppress(WaitTimeoutError):
                 return Part.from_bytes(self.network.request(member, BLOCKS, question(first), self.index))
-            self.pause(LOOK_SECONDS)
+            self.pause(POLL_SECONDS)
         return Part.from_bytes(self.network.request(member, BLOCKS, question(first), self.index))
 
 

@@ -1,7 +1,7 @@
 """Every member's copy of the embedded chain, so that its host can lose its disk, or be replaced.
 
 Rules for a member:
-- a node copies the blocks that are new on its endpoint after each look at the chain, so before it calls a
+- a node copies the blocks that are new on its endpoint after each poll of the chain, so before it calls a
   round certified. It executes nothing;
 - it gives up copied blocks only for a longer chain with others in their place, or after a move;
 - a `blocks` request holds the number of a block, 8 bytes; the answer (`Part`) says how far the copy reaches,
@@ -47,7 +47,7 @@ BLOCKS: Final = "blocks"
 PART_BLOCKS: Final = 2000
 PART_BYTES: Final = 1 << 21
 AT_ONCE: Final = 300
-"""The most blocks that a node copies, or gives up, at one look at the chain."""
+"""The most blocks that a node copies, or gives up, at one poll of the chain."""
 PATIENCE_SECONDS: Final = 30.0
 _COUNTED: Final = 8
 _PART: Final = List([BigEndianInt(_COUNTED), Binary.fixed_length(len(EMPTY)), CountableList(binary)])

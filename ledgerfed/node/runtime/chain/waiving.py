@@ -72,7 +72,7 @@ class Waiving:
         def report(spare: _Spare | None) -> None:
             with self._lock:
                 self._spares[key] = spare
-                if self._has_news():
+                if self._has_new_data():
                     self._is_due.set()
 
         report(None)
@@ -91,7 +91,7 @@ class Waiving:
     def news(self) -> Waiver | None:
         """Return the waiver that the host should be sent now, if any."""
         with self._lock:
-            if not self._has_news():
+            if not self._has_new_data():
                 return None
             until = self._until()
             return self._waiver(0 if until == ANY_BLOCK else until)
@@ -126,7 +126,7 @@ class Waiving:
     def _saying(self) -> object:
         return self._until(), [spare.transcript for spare in self._known()]
 
-    def _has_news(self) -> bool:
+    def _has_new_data(self) -> bool:
         if (until := self._until()) == ANY_BLOCK:
             return False
         if until:

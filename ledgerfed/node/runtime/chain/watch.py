@@ -3,7 +3,7 @@
 Rules:
 - whoever reads the chain anyway tells the watch what it saw. The watch asks the chain itself only when a
   block is overdue, so it costs nothing while the chain works, and takes no busy reader for a dead chain;
-- the chain is away if it has never answered and a look has failed, if all looks have failed for
+- the chain is away if it has never answered and a poll has failed, if all polls have failed for
   GRACE_SECONDS, or if no new block has come within its patience;
 - the patience is STILL_SECONDS, or two and a half block times of a slower chain, which may skip a slot.
 """
@@ -33,7 +33,7 @@ class ChainSight:
     """What is known of a chain at one moment; times are Unix seconds.
 
     `looked` is the last good look, None before the first. The newest `block` was first seen at `moved`.
-    `error` is that of the last look, empty if it was good.
+    `error` is that of the last poll, empty if it was good.
     """
 
     looked: float | None
@@ -64,7 +64,7 @@ class ChainWatch:
         self._lock = threading.Lock()
         self._gaps = deque[float](maxlen=15)
         self._block: int | None = None
-        self._looked: float | None = None
+        self._polled: float | None = None
         self._moved = self._failing_since = clock()
         self._error = ""
 
@@ -76,10 +76,10 @@ class ChainWatch:
                 self._gaps.append((now - self._moved) / (block - before))
             if block != before or self._on_demand:
                 self._block, self._moved = block, now
-            self._looked, self._error = now, ""
+            self._polled, self._error = now, ""
 
     def failed(self, error: LedgerFedError) -> None:
-        """Record that a look at the chain has failed."""
+        """Record that a poll of the chain has failed."""
         with self._lock:
             if not self._error:
                 self._failing_since = self._clock()
@@ -89,10 +89,10 @@ class ChainWatch:
         """Return what is known of the chain now."""
         with self._lock:
             now, patience = self._clock(), self._patience()
-            is_failing = self._looked is None or now - self._failing_since >= GRACE_SECONDS
+            is_failing = self._polled is None or now - self._failing_since >= GRACE_SECONDS
             is_away = (bool(self._error) and is_failing) or now - self._moved > patience
             return ChainSight(
-                looked=self._looked,
+                looked=self._polled,
                 block=self._block,
                 moved=self._moved,
                 patience=patience,

@@ -31,7 +31,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.transport.peers_note import PeersNote
 from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE, MANY
 
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
 """A member that has said nothing for so long has missed a question, and is not counted on."""
 
@@ -143,7 +143,7 @@ class StateReporter:
 
     def _keep_noting(self) -> None:
         self.write()
-        while not self._over.wait(LOOK_SECONDS):
+        while not self._over.wait(POLL_SECONDS):
             self.write()
         self.write(stopped=True)
 

@@ -1,7 +1,7 @@
 """How members admit partners: each approves the key with which an invitee asks.
 
-The invitee asks at one member's door. After the founding an approval is a motion, from which the other
-members learn of the invitee.
+The invitee asks at one member's join endpoint. After the founding an approval is a motion, from which the
+other members learn of the invitee.
 """
 
 from __future__ import annotations
@@ -15,17 +15,18 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConflictError, NotFoundError, VerificationError, WaitTimeoutError
 from ledgerfed.membership.ballot_box import BallotBox, open_motions
-from ledgerfed.membership.declared_sizes import agreed_sizes, stake_in_words
+from ledgerfed.membership.declared_sizes import agreed_sizes, size_in_words
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import fingerprint
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.motions import Admission, NewKey, label
 from ledgerfed.node.runtime.members.governance import unless_running
 from ledgerfed.node.runtime.members.inviting import require_joinable
 from ledgerfed.node.runtime.storage.directory import founded, own_signer, require_home
+from ledgerfed.released import keep_released
 from ledgerfed.transport import Peer
 
-LOOK_SECONDS: Final = 0.2
+POLL_SECONDS: Final = 0.2
 HEAR_SECONDS: Final = 15.0
 """How long a running node may take to hear of an invitee that another member has just approved."""
 
@@ -55,7 +56,7 @@ def approve_partners(
     require_home(directory)
     if names:
         require_joinable(directory, file)
-    book = GuestBook(directory)
+    book = Invitees(directory)
     approver = own_signer(directory).address
     cast: set[str] = set()
     for name in names:
@@ -63,12 +64,12 @@ def approve_partners(
         before = _motion(founded(directory), peer)
         if isinstance(before, NewKey):
             tell(f"{name} is a member: this key would take the place of its present one")
-        elif (stated := _stake_note(founded(directory), peer)) is not None:
+        elif (stated := _size_note(founded(directory), peer)) is not None:
             tell(stated)
         compare(name, fingerprint(peer.address))
         guest = book.read().get(name)
         if guest is not None and (guest.address == peer.address or before is None):
-            _require_same_stake(guest, peer)
+            _require_same_size(guest, peer)
             book.approve(name, peer.address, [approver])
         if (motion := _motion(founded(directory), peer)) is not None:
             BallotBox(directory).cast(motion)
@@ -80,10 +81,10 @@ def approve_partners(
     return [one for one in open_motions(directory) if one["id"] in cast]
 
 
-def _stake_note(file: FederationFile | None, peer: Peer) -> str | None:
+def _size_note(file: FederationFile | None, peer: Peer) -> str | None:
     """Return the size that an invitee would have; None if it needs none, or is a member."""
     if file is None:
-        return None if peer.stake is None else f"{peer.name} states {stake_in_words(peer.stake)}"
+        return None if peer.stake is None else f"{peer.name} states {size_in_words(peer.stake)}"
     if peer.name in file.places:
         return None
     if agreed_sizes(file.config):
@@ -94,7 +95,7 @@ def _stake_note(file: FederationFile | None, peer: Peer) -> str | None:
     return f"{peer.name} gets the size 0: it reads the results, and none of its rows enters a sum"
 
 
-def _require_same_stake(guest: Guest, shown: Peer) -> None:
+def _require_same_size(guest: Invitee, shown: Peer) -> None:
     if guest.node is not None and guest.node.stake != shown.stake:
         raise ConflictError(f"{shown.name} states another size by now; run the command again to see it")
 
@@ -125,12 +126,12 @@ def _chosen(name: str, peers: list[Peer], key: str | None) -> Peer:
 
 
 def _awaited(directory: Path, name: str, waiting: Callable[[str], None], timeout: float | None) -> list[Peer]:
-    """Return the nodes that ask to join under a name, at this member's door or in the others' motions."""
+    """Return the nodes that ask to join under a name, here or in the others' motions."""
     began = time.monotonic()
     told = False
     may_hear = founded(directory) is not None and not unless_running(directory)
     while True:
-        guest = GuestBook(directory).read().get(name)  # once: the invitee may ask between two readings
+        guest = Invitees(directory).read().get(name)  # once: the invitee may ask between two readings
         if peers := _asking(directory, name, guest):
             return peers
         waited = time.monotonic() - began
@@ -146,11 +147,11 @@ def _awaited(directory: Path, name: str, waiting: Callable[[str], None], timeout
         if is_expected_here and not told:
             waiting(name)
             told = True
-        time.sleep(LOOK_SECONDS)
+        time.sleep(POLL_SECONDS)
 
 
 def _settled(directory: Path, name: str, node: Peer | None) -> Peer:
-    """Return the guest of that name if it is a member by now; NotFoundError: nobody waits."""
+    """Return the invitee of that name if it is a member by now; NotFoundError: nobody waits."""
     file = founded(directory)
     if file is not None and node is not None and node.address in file.addresses:
         return replace(node, name=name)
@@ -160,7 +161,7 @@ def _settled(directory: Path, name: str, node: Peer | None) -> Peer:
     raise NotFoundError(f"nobody named {name!r} was invited; {remedy}")
 
 
-def _asking(directory: Path, name: str, guest: Guest | None) -> list[Peer]:
+def _asking(directory: Path, name: str, guest: Invitee | None) -> list[Peer]:
     box = BallotBox(directory)
     file = founded(directory)
     found = list[Peer]()
@@ -175,3 +176,6 @@ def _asking(directory: Path, name: str, guest: Guest | None) -> list[Peer]:
             elif isinstance(motion, NewKey) and file.places.get(name) == motion.index:
                 found.append(replace(motion.peer, name=name))
     return found
+
+
+keep_released(__name__)

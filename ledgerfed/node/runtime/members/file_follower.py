@@ -1,4 +1,4 @@
-"""Keeps `founded.json` current while a node runs, from the chain and the other members' bulletins.
+"""Keeps `founded.json` current while a node runs, from the chain and the other members' announcements.
 
 Rules:
 - the file follows an epoch once witnesses confirm it, or if this member has chosen that epoch's file itself.
@@ -15,7 +15,7 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
-from ledgerfed.membership.announcements import BULLETIN, Bulletin, completed, filled_in, with_peer
+from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement, completed, filled_in, with_peer
 from ledgerfed.membership.epochs import as_registered, resized
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.node.rounds.messages import INQUIRY
@@ -29,7 +29,7 @@ from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.released import keep_released
 
 LONGEST_PAUSE: Final = 300.0
-"""Between two bulletins or inquiries while nothing changes."""
+"""Between two announcements or inquiries while nothing changes."""
 FIRST_SECONDS: Final = 8.0
 """For so long after its start a node asks what it has missed, even if it lacks nothing."""
 
@@ -47,15 +47,15 @@ class FileFollower:
         self._running, self._agent = running, running.agent
         transport, index = running.transport, running.agent.index
         self._handovers = Handovers(running.home, running.setup.signer)
-        self._bulletins = Repeater(transport, BULLETIN, index, LONGEST_PAUSE)
+        self._announcements = Repeater(transport, ANNOUNCEMENT, index, LONGEST_PAUSE)
         self._inquiries = Repeater(transport, INQUIRY, index, LONGEST_PAUSE)
-        self._told: dict[bytes, Bulletin] = {}
+        self._told: dict[bytes, FileAnnouncement] = {}
         self._rules = file.config.hash()
         self._seen: object = None
-        self._bulletin = b""
+        self._announcement = b""
         self._is_wanted = False
         self._began = time.monotonic()
-        for topic in (BULLETIN, INQUIRY):
+        for topic in (ANNOUNCEMENT, INQUIRY):
             transport.subscribe(topic, index)
 
     @property
@@ -83,21 +83,21 @@ class FileFollower:
                 self._get_rules(epoch.config_hash, epoch.members, chosen)
             self._follow_handovers()
             self._update(chosen, urls | {self._agent.index: self._running.transport.url})
-            self._bulletin = self._own_bulletin()
+            self._announcement = self._own_announcement()
             self._seen = seen
         self._speak()
         return is_asked
 
     def _listen(self) -> bool:
         transport, index = self._running.transport, self._agent.index
-        for message in transport.receive(BULLETIN, index):
+        for message in transport.receive(ANNOUNCEMENT, index):
             if author := message.author(self._agent.witnesses.members()):
                 with suppress(LedgerFedError, IndexError):  # a faulty member's, or a later release's
-                    self._told[author] = Bulletin.from_bytes(message.data)
+                    self._told[author] = FileAnnouncement.from_bytes(message.data)
                     self._seen = None
         inquiries = transport.receive(INQUIRY, index)
         if inquiries:
-            self._bulletins.again()
+            self._announcements.again()
         if not self._is_wanted and any(b"%d" % index in one.data.split() for one in inquiries):
             self._is_wanted = True
             self._seen = None
@@ -170,7 +170,7 @@ class FileFollower:
             if len(file.places) < len(before.places) or not before.config.is_unanimous:
                 tell_caveats(self._running.control.tell, file.config)
 
-    def _own_bulletin(self) -> bytes:
+    def _own_announcement(self) -> bytes:
         """Return what this node has to say; nothing if its word has no weight, or nothing has changed."""
         view, index = self._agent.view, self._agent.index
         has_weight = (
@@ -180,12 +180,12 @@ class FileFollower:
         if not has_news or not (has_weight or self._is_wanted):
             return b""
         number = max((epoch.number for epoch in view.epochs if describes(self.file, epoch)), default=0)
-        return Bulletin(number, self.file, self._handovers.held).to_bytes()
+        return FileAnnouncement(number, self.file, self._handovers.held).to_bytes()
 
     def _speak(self) -> None:
         view = self._agent.view
-        if self._bulletin:
-            self._bulletins.say(self._bulletin)
+        if self._announcement:
+            self._announcements.say(self._announcement)
         present = [(index, peer) for index, peer in enumerate(self.file.members) if peer.address != VACANT]
         lacking = [index for index, peer in present if None in (peer.name, peer.tls)]
         is_behind = view.epoch.number and (lacking or not self.is_current)

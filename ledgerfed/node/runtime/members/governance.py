@@ -20,7 +20,7 @@ from ledgerfed.ledger.views import NOBODY, Notice
 from ledgerfed.membership.ballot_box import ANNOUNCED, BallotBox, Count, Standing, open_motions
 from ledgerfed.membership.epochs import as_registered, change_to, place_of, resized
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.motions import (
     RENOUNCED,
     Admission,
@@ -269,7 +269,7 @@ def withdraw_vote(directory: Path, motion_id: str) -> str:
         ConflictError: the motion is announced already.
     """
     waiting = list_motions(directory)
-    box, book = BallotBox(directory), GuestBook(directory)
+    box, book = BallotBox(directory), Invitees(directory)
     voted = {label(motion): motion for motion in box.own()}
     if motion_id not in voted:
         yours = f"yours are for {', '.join(voted)}" if voted else "you have none"
@@ -282,7 +282,7 @@ def withdraw_vote(directory: Path, motion_id: str) -> str:
         raise ConflictError(f"the motion to {what} has no vote to take back: {RENOUNCED}")
     for name, guest in book.read().items():
         if isinstance(motion, Admission | NewKey) and guest.address == motion.peer.address:
-            book.change(name, lambda known: replace(known or Guest(b""), approved=False))
+            book.change(name, lambda known: replace(known or Invitee(b""), approved=False))
     box.drop([motion])
     return what
 

@@ -9,27 +9,28 @@ from urllib.parse import urlsplit
 
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.membership.endpoint_note import DoorNote, read_door_note, write_door_note
+from ledgerfed.membership.endpoint_note import EndpointNote, read_endpoint_note, write_endpoint_note
 from ledgerfed.membership.endpoint_notices import read_notices
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.invitation import Door, Invitation, require_name
-from ledgerfed.membership.invitees import GuestBook, invited
+from ledgerfed.membership.invitation import Invitation, JoinEndpoint, require_name
+from ledgerfed.membership.invitees import Invitees, invited
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.node.runtime.own_port import as_founded, usual_address
 from ledgerfed.node.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.node.runtime.storage.directory import JOINED, founded, own_signer, remembered
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.released import keep_released
 from ledgerfed.store.privacy import is_private
 from ledgerfed.transport import Peer
 from ledgerfed.transport.peer import peer_url
 from ledgerfed.transport.tls import TlsKey
 from ledgerfed.transport.tunnel.address import is_one_port, place_of
 
-DOOR_PORT: Final = 1
-"""How far after a partner's node its door listens, unless it is told a port."""
-OTHER_DOORS: Final = 2
-"""So many other members' doors stand in an invitation; each makes it 200 characters longer."""
+ENDPOINT_PORT: Final = 1
+"""How far after a partner's node its join endpoint listens, unless it is told a port."""
+OTHER_ENDPOINTS: Final = 2
+"""So many other members' join endpoints stand in an invitation; each makes it 200 characters longer."""
 
 
 def invite_partners(
@@ -60,7 +61,7 @@ def invite_partners(
         if one_port:
             raise ConfigurationError("--one-port is for the founder; write --door as wss://HOST:PORT")
         signer = own_signer(directory)
-        url = pinned_door(_own_door(directory, door), signer)
+        url = pinned_endpoint(_own_endpoint(directory, door), signer)
     else:
         founder = as_founded(directory, read_founder(file))
         if door is not None:
@@ -71,7 +72,7 @@ def invite_partners(
         url = _beside(founder, signer, file) if one_port else founders_url(directory, founder, signer)
         is_secure = founder.decisions.privacy is not None
     federation = founded(directory)
-    book = GuestBook(directory)
+    book = Invitees(directory)
     members = {} if federation is None else members_by_name(federation)
     if federation is not None:
         is_secure = federation.config.privacy is not None
@@ -90,7 +91,7 @@ def invite_partners(
         for name in names
     }
     return {
-        name: replace(one, others=_other_doors(directory, members, name), is_secure=is_secure)
+        name: replace(one, others=_other_endpoints(directory, members, name), is_secure=is_secure)
         for name, one in invitations.items()
     }
 
@@ -106,7 +107,7 @@ def require_joinable(directory: Path, file: Path) -> None:
     if not (directory / JOINED).exists():
         if file.exists():
             require_open(read_founder(file), directory)
-    elif (note := read_door_note(directory)) is not None and note.decisions.closed:
+    elif (note := read_endpoint_note(directory)) is not None and note.decisions.closed:
         raise ConflictError(f"{note.decisions.name!r} was founded as `closed`: nobody can join it")
 
 
@@ -116,9 +117,9 @@ def members_by_name(file: FederationFile) -> dict[str, Peer]:
 
 
 def founders_url(home: Path, founder: Founder, signer: Signer) -> str:
-    """Return the URL of the founder's door: pinned in a private directory, else plain HTTP."""
+    """Return the URL of the founder's join endpoint: pinned in a private directory, else plain HTTP."""
     is_pinned = is_private(home) or founder.is_one_port
-    return pinned_door(founder.serving(0), signer) if is_pinned else founder.url
+    return pinned_endpoint(founder.serving(0), signer) if is_pinned else founder.url
 
 
 def _beside(founder: Founder, signer: Signer, file: Path) -> str:
@@ -126,32 +127,32 @@ def _beside(founder: Founder, signer: Signer, file: Path) -> str:
         raise ConfigurationError(
             f'this node has no one port; set one_port = "HOST:PORT" under [own] in {file}, and start it again'
         )
-    return pinned_door(founder.one_port, signer)
+    return pinned_endpoint(founder.one_port, signer)
 
 
-def pinned_door(address: str, signer: Signer) -> str:
-    """Return the URL of the door at an address of the member with this key."""
-    return door_url(address, TlsKey(signer).pin)
+def pinned_endpoint(address: str, signer: Signer) -> str:
+    """Return the URL of the join endpoint at an address of the member with this key."""
+    return endpoint_url(address, TlsKey(signer).pin)
 
 
-def door_url(address: str, pin: str) -> str:
-    """Return the URL of the door at HOST:PORT, or on a one port."""
+def endpoint_url(address: str, pin: str) -> str:
+    """Return the URL of the join endpoint at HOST:PORT, or on a one port."""
     return address + pin if is_one_port(address) else f"https://{address}{pin}"
 
 
-def door_address(note: DoorNote, listen: str | None) -> str | None:
-    """Return the address of a door: the one in the note, else the node's one port, or next to its own."""
+def endpoint_address(note: EndpointNote, listen: str | None) -> str | None:
+    """Return a join endpoint's address: that in the note, else the node's one port, or next to its own."""
     if note.door is not None or listen is None:
         return note.door
     if is_one_port(listen):
         return listen
     host, _, port = urlsplit(peer_url(listen)).netloc.rpartition(":")
-    return f"{host}:{int(port) + DOOR_PORT}" if int(port) + DOOR_PORT < 1 << 16 else None
+    return f"{host}:{int(port) + ENDPOINT_PORT}" if int(port) + ENDPOINT_PORT < 1 << 16 else None
 
 
-def _own_door(home: Path, given: str | None) -> str:
-    """Return the HOST:PORT of a partner's door, and remember one that is `given`."""
-    note, startup = read_door_note(home), remembered(home)
+def _own_endpoint(home: Path, given: str | None) -> str:
+    """Return the HOST:PORT of a partner's join endpoint, and remember one that is `given`."""
+    note, startup = read_endpoint_note(home), remembered(home)
     if note is None:
         raise ConfigurationError(
             f"{home} has joined under an earlier release and lacks the federation's terms; its node fetches "
@@ -159,9 +160,9 @@ def _own_door(home: Path, given: str | None) -> str:
         )
     listen = None if startup is None else startup.address
     if given is not None:
-        note = replace(note, door=_checked_door(usual_address(home, given), listen))
-        write_door_note(home, note)
-    address = door_address(note, listen)
+        note = replace(note, door=_checked_endpoint(usual_address(home, given), listen))
+        write_endpoint_note(home, note)
+    address = endpoint_address(note, listen)
     if address is None:
         file = founded(home)
         known = () if file is None else file.members
@@ -174,7 +175,7 @@ def _own_door(home: Path, given: str | None) -> str:
     return address
 
 
-def _checked_door(given: str, listen: str | None) -> str:
+def _checked_endpoint(given: str, listen: str | None) -> str:
     try:
         url = peer_url(given)
     except InvalidValueError:
@@ -196,9 +197,14 @@ def _require_replaceable(names: list[str], members: dict[str, Peer], inviter: by
             raise ConflictError(f"{name} is this member; another one invites it with --new-key")
 
 
-def _other_doors(home: Path, members: dict[str, Peer], invitee: str) -> tuple[Door, ...]:
-    """Return the doors of other members, where an invitation counts too (`membership.endpoint_notices`)."""
+def _other_endpoints(home: Path, members: dict[str, Peer], invitee: str) -> tuple[JoinEndpoint, ...]:
+    """Return other members' join endpoints, where an invitation counts too (`endpoint_notices`)."""
     if not is_private(home):
         return ()
     notices = read_notices(home, [peer.address for name, peer in members.items() if name != invitee])
-    return tuple(Door(notice.door, keeper) for keeper, notice in notices.items() if notice.door)[:OTHER_DOORS]
+    return tuple(JoinEndpoint(notice.door, keeper) for keeper, notice in notices.items() if notice.door)[
+        :OTHER_ENDPOINTS
+    ]
+
+
+keep_released(__name__)

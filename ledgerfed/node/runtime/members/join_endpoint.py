@@ -1,4 +1,4 @@
-"""The door at which invited partners ask to join.
+"""The join endpoint at which invited partners ask to join.
 
 The founder's is open whenever its node runs. A partner's is open while it expects somebody: an invitee of its
 own, or, in a private directory, one of another member (`membership.endpoint_notices`). On a one port, which
@@ -16,35 +16,36 @@ from typing import Final
 
 from ledgerfed.errors import shown_url
 from ledgerfed.ledger.endpoint import for_partners
-from ledgerfed.membership.endpoint_note import DoorNote, write_door_note
+from ledgerfed.membership.endpoint_note import EndpointNote, write_endpoint_note
 from ledgerfed.membership.founder_file import Founder
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import Invitees
 from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require_silent
 from ledgerfed.node.runtime.control import Control, Pause
 from ledgerfed.node.runtime.members.inviting import founders_url
-from ledgerfed.node.runtime.members.node_endpoint import NodeDoor, host_of, tell_request
-from ledgerfed.node.runtime.members.tunnelled_endpoint import tunnelled_door
+from ledgerfed.node.runtime.members.node_endpoint import NodeEndpoint, host_of, tell_request
+from ledgerfed.node.runtime.members.tunnelled_endpoint import tunnelled_endpoint
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.closing import tell_if_open
 from ledgerfed.node.runtime.storage.directory import bound, founded, own_signer
+from ledgerfed.released import keep_released
 from ledgerfed.store.privacy import is_private
 from ledgerfed.transport import Peer
 from ledgerfed.transport.tls import TlsKey
 
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 
 
 @contextmanager
-def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Control) -> Iterator[None]:
+def founders_endpoint(home: Path, founder: Founder, rpc: str, told: str, control: Control) -> Iterator[None]:
     """Answer invited partners; `rpc` is the founder's own endpoint, and `told` the one for them."""
     signer = own_signer(home)
     decisions = founder.decisions
     anchors = for_partners(decisions.anchor_chain, founder.public_anchor_chain)
     if decisions.anchor_every:
         decisions = replace(decisions, anchor_chain=anchors or NO_ANCHOR_CHAIN)
-    note = DoorNote(decisions, told, founder.serving(0))
-    write_door_note(home, note)
+    note = EndpointNote(decisions, told, founder.serving(0))
+    write_endpoint_note(home, note)
     if rpc and not told:
         _tell_withheld(control.tell, rpc, flag="--rpc", setting="--public-rpc")
     if (url := founder.decisions.anchor_chain) and not anchors:
@@ -55,7 +56,7 @@ def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Co
             tls = TlsKey(signer).server_context() if is_private(home) else None
             doors.enter_context(reception(host, bound(founder.host), founder.port, tls))
         if founder.one_port is not None:
-            doors.enter_context(tunnelled_door(home, signer, host, founder.one_port))
+            doors.enter_context(tunnelled_endpoint(home, signer, host, founder.one_port))
         if founded(home) is None:  # else the running node says it
             tell_if_open(home, control.tell)
         yield
@@ -69,9 +70,9 @@ def require_only_founder(home: Path, founder: Founder) -> None:
 
 
 @contextmanager
-def door_duty(running: Running) -> Iterator[DutyStep]:
-    """Keep a running node's door, and what it knows of the others' doors."""
-    with closing(NodeDoor(running)) as door:
+def endpoint_duty(running: Running) -> Iterator[DutyStep]:
+    """Keep a running node's join endpoint, and what it knows of the others' join endpoints."""
+    with closing(NodeEndpoint(running)) as door:
         yield door.look
 
 
@@ -84,7 +85,7 @@ def _tell_withheld(tell: Reporter, url: str, *, flag: str, setting: str) -> None
     )
 
 
-def await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -> list[Peer]:
+def await_partners(book: Invitees, wanted: int, tell: Reporter, pause: Pause) -> list[Peer]:
     """Return the first `wanted` approved partners, as they were invited, once there are so many."""
     while True:
         guests = book.read()
@@ -96,4 +97,7 @@ def await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -
                 tell_request(tell, name, guest.node.address, guest.node.stake)
         if len(approved) >= wanted:
             return approved[:wanted]
-        pause(LOOK_SECONDS)
+        pause(POLL_SECONDS)
+
+
+keep_released(__name__)

@@ -1,4 +1,4 @@
-"""What a running node does for newcomers: it opens its door, and exchanges notices of doors with the others.
+"""What a running node does for newcomers: it opens its join endpoint, and exchanges notices of the others'.
 
 It reads files and messages only, never the chain.
 """
@@ -19,17 +19,17 @@ from urllib.parse import urlsplit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
 from ledgerfed.ledger.endpoint import endpoints, for_partners
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.membership.declared_sizes import stake_in_words
+from ledgerfed.membership.declared_sizes import size_in_words
 from ledgerfed.membership.endpoint_note import FILE as NOTE
-from ledgerfed.membership.endpoint_note import DoorNote, read_door_note, write_door_note
-from ledgerfed.membership.endpoint_notices import DoorNotice, Expected, read_notices, write_notices
+from ledgerfed.membership.endpoint_note import EndpointNote, read_endpoint_note, write_endpoint_note
+from ledgerfed.membership.endpoint_notices import EndpointNotice, Expected, read_notices, write_notices
 from ledgerfed.membership.invitation import fingerprint, token_of
-from ledgerfed.membership.invitees import FILE as GUESTS
-from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.invitees import FILE as INVITEES
+from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, Host, reception
 from ledgerfed.node.runtime.chain.access import chain_host, endpoints_for_partners
-from ledgerfed.node.runtime.members.inviting import door_address, door_url
-from ledgerfed.node.runtime.members.tunnelled_endpoint import tunnelled_door
+from ledgerfed.node.runtime.members.inviting import endpoint_address, endpoint_url
+from ledgerfed.node.runtime.members.tunnelled_endpoint import tunnelled_endpoint
 from ledgerfed.node.runtime.own_port import opened_port
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.running import Running
@@ -37,7 +37,7 @@ from ledgerfed.node.runtime.storage.closing import tell_if_open
 from ledgerfed.node.runtime.storage.directory import JOINED, bound, founded, remembered
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.released import keep_released
 from ledgerfed.store.privacy import is_private
 from ledgerfed.transport.in_process import ASIDE
@@ -47,17 +47,17 @@ from ledgerfed.transport.tunnel.address import is_one_port, place_of
 NOTICES, TERMS = f"{ASIDE}doors", "terms"
 """The topic of notices, and the request for the founder's terms."""
 FOUNDER: Final = 0
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 FIRST_PAUSE, LONGEST_PAUSE = 1.0, 120.0
 """A notice is repeated, as it may be lost: soon after a change, and ever more rarely."""
 
 
-def host_of(home: Path, signer: Signer, note: DoorNote) -> Host:
-    """Return who answers at a member's door now: with the endpoints that it knows."""
+def host_of(home: Path, signer: Signer, note: EndpointNote) -> Host:
+    """Return who answers at a member's join endpoint now: with the endpoints that it knows."""
     file = founded(home)
     members = () if file is None else file.addresses
     startup = remembered(home)
-    door = door_address(note, None if startup is None else startup.address) or ""
+    door = endpoint_address(note, None if startup is None else startup.address) or ""
     chain = _told(door, note.chain, private="" if startup is None else startup.rpc)
     if members and (embedded := endpoints_for_partners(home)):
         is_named = startup is None and chain_host(home) == signer.address  # `--public-rpc` may name another
@@ -66,7 +66,7 @@ def host_of(home: Path, signer: Signer, note: DoorNote) -> Host:
     notices = read_notices(home, members) if is_private(home) else {}
     return Host(
         signer=signer,
-        book=GuestBook(home),
+        book=Invitees(home),
         decisions=note.decisions,
         chain_url=chain,
         federation=lambda: file,
@@ -75,10 +75,10 @@ def host_of(home: Path, signer: Signer, note: DoorNote) -> Host:
     )
 
 
-def tell_request(tell: Reporter, name: str, address: bytes, stake: Stake | None = None) -> None:
+def tell_request(tell: Reporter, name: str, address: bytes, stake: DeclaredSize | None = None) -> None:
     """Say once that an invitee asks to join with the key of this address, and what lets it in."""
     remedy = f"`ledgerfed approve {name}` lets it in"
-    stated = "" if stake is None else f", and it states {stake_in_words(stake)}"
+    stated = "" if stake is None else f", and it states {size_in_words(stake)}"
     tell.once("partners", f"{name} asks to join, its key is {fingerprint(address)}{stated}; {remedy}")
 
 
@@ -93,27 +93,27 @@ def _is_loopback(url: str) -> bool:
     return bound(urlsplit(url).hostname or "") not in ("0.0.0.0", "::")
 
 
-class NodeDoor:
-    """The door of a running node; `look` is called after its steps, and `close` at its end."""
+class NodeEndpoint:
+    """The join endpoint of a running node; `look` is called after its steps, and `close` at its end."""
 
     def __init__(self, running: Running) -> None:
         self._running = running
         self._home = running.home
         self._tell = running.control.tell
         self._transport, self._index = running.transport, running.agent.index
-        self._book = GuestBook(self._home)
+        self._book = Invitees(self._home)
         self._key = TlsKey(running.setup.signer)
         self._is_partner = (self._home / JOINED).exists()
         self._is_private = is_private(self._home)
-        self._door = ExitStack()
+        self._endpoint = ExitStack()
         self._open_at = ""
         self._stamps: object = None
-        self._note = read_door_note(self._home)
-        self._guests: dict[str, Guest] = {}
+        self._note = read_endpoint_note(self._home)
+        self._invitees: dict[str, Invitee] = {}
         self._peers = self._transport.peers
         self._notices = read_notices(self._home, [peer.address for peer in self._transport.peers])
         self._said: object = None
-        self._looked = self._due = -inf
+        self._polled = self._due = -inf
         self._pause = FIRST_PAUSE
         self._transport.subscribe(NOTICES, self._index)
         self._transport.serve(self._index, TERMS, self._terms)
@@ -122,19 +122,19 @@ class NodeDoor:
         """Follow the directory's files and the others' messages."""
         self._peers = self._transport.peers
         self._hear_notices()
-        if time.monotonic() - self._looked < LOOK_SECONDS:
+        if time.monotonic() - self._polled < POLL_SECONDS:
             return
-        if self._looked == -inf:  # not before: scripts expect the line of the start first
+        if self._polled == -inf:  # not before: scripts expect the line of the start first
             tell_if_open(self._home, self._tell)
-        self._looked = time.monotonic()
-        stamps = [file_stamp(self._home / name) for name in (GUESTS, NOTE)]
+        self._polled = time.monotonic()
+        stamps = [file_stamp(self._home / name) for name in (INVITEES, NOTE)]
         if stamps != self._stamps:
             self._stamps = stamps  # a damaged file is an error once
-            self._note, self._guests = read_door_note(self._home), self._book.read()
+            self._note, self._invitees = read_endpoint_note(self._home), self._book.read()
         seen = [sight.index for sight in self._transport.sights() if sight.silent is not None]
         heard = {peer.address for index, peer in enumerate(self._peers) if index in (*seen, self._index)}
         waiting = self._waiting(heard)
-        address = None if self._note is None else door_address(self._note, self._running.setup.url)
+        address = None if self._note is None else endpoint_address(self._note, self._running.setup.url)
         if self._is_partner:
             expects = any(not one.passed_on or one.approved for one in waiting.values())
             is_wanted = expects or self._stands_in() or is_one_port(address)  # links may come in there too
@@ -143,8 +143,8 @@ class NodeDoor:
             self._announce(address, waiting, len(heard))
 
     def close(self) -> None:
-        """Close the door."""
-        self._door.close()
+        """Close the join endpoint."""
+        self._endpoint.close()
 
     def _hear_notices(self) -> None:
         members = [peer.address for peer in self._peers]
@@ -152,7 +152,7 @@ class NodeDoor:
         for message in self._transport.receive(NOTICES, self._index):
             try:
                 if message.sender < len(members):
-                    notices[members[message.sender]] = DoorNotice.from_bytes(message.data)
+                    notices[members[message.sender]] = EndpointNotice.from_bytes(message.data)
                 if message.sender == FOUNDER and self._note is None and self._is_partner:
                     self._fetch_terms()
             except (InvalidValueError, WaitTimeoutError) as error:
@@ -170,14 +170,14 @@ class NodeDoor:
     def _fetch_terms(self) -> None:
         """Ask the founder for the terms, which a partner of an earlier release has not kept."""
         answer = self._transport.request(FOUNDER, TERMS, b"", self._index)
-        told = DoorNote.from_bytes(answer, task=self._running.agent.node.chain.config.task_name)
-        self._note = DoorNote(told.decisions, told.chain)
-        write_door_note(self._home, self._note)
+        told = EndpointNote.from_bytes(answer, task=self._running.agent.node.chain.config.task_name)
+        self._note = EndpointNote(told.decisions, told.chain)
+        write_endpoint_note(self._home, self._note)
 
-    def _waiting(self, heard: set[bytes]) -> dict[str, Guest]:
-        """Return the guests whose nodes have not been `heard` yet, and note in the book those that have."""
+    def _waiting(self, heard: set[bytes]) -> dict[str, Invitee]:
+        """Return the invitees whose nodes have not been `heard` yet, and note in the book those that have."""
         waiting = {}
-        for name, guest in self._guests.items():
+        for name, guest in self._invitees.items():
             if guest.arrived:
                 continue
             if guest.address in heard:
@@ -193,10 +193,10 @@ class NodeDoor:
         return self._is_private and any(notice.expected for notice in self._notices.values())
 
     def _keep_open(self, address: str) -> None:
-        """Let the door listen for those who reach this machine at `address`; nowhere if that is empty."""
+        """Listen for those who reach this machine at `address`; nowhere if that is empty."""
         if address == self._open_at:
             return
-        self._door.close()
+        self._endpoint.close()
         self._open_at = ""
         if not address or self._note is None:
             return
@@ -205,28 +205,28 @@ class NodeDoor:
         remedy = "name another port with `ledgerfed invite NAME --door HOST:PORT`"
         try:
             if is_one_port(address):
-                self._door.enter_context(opened_port(home, signer, address, remedy))
-                self._door.enter_context(tunnelled_door(home, signer, answering, address))
+                self._endpoint.enter_context(opened_port(home, signer, address, remedy))
+                self._endpoint.enter_context(tunnelled_endpoint(home, signer, answering, address))
             else:
                 host, _, port = address.rpartition(":")
                 local, tls = bound(host.strip("[]")), self._key.server_context()
-                self._door.enter_context(reception(answering, local, int(port), tls, remedy))
+                self._endpoint.enter_context(reception(answering, local, int(port), tls, remedy))
         except ConfigurationError as error:
             self._tell.once("warning", f"invitees cannot ask this node: {error}")
             return
         self._open_at = address
         self._tell("door", f"invitees can ask to join at {address}", door=address)
 
-    def _announce(self, address: str, waiting: Mapping[str, Guest], listeners: int) -> None:
+    def _announce(self, address: str, waiting: Mapping[str, Invitee], listeners: int) -> None:
         """Send this member's notice when it is due: it has changed, or more members listen."""
         expected = {
             name: Expected(keccak(token_of(guest.secret)), guest.replaces)
             for name, guest in waiting.items()
             if not guest.passed_on
         }
-        notice = DoorNotice()
+        notice = EndpointNotice()
         if self._is_private:
-            notice = DoorNotice(door_url(address, self._key.pin), expected)
+            notice = EndpointNotice(endpoint_url(address, self._key.pin), expected)
         if (notice, listeners) != self._said:
             self._said = notice, listeners
             self._due = -inf
@@ -237,7 +237,7 @@ class NodeDoor:
             self._pause = min(2 * self._pause, LONGEST_PAUSE)
 
 
-def _arrived(guest: Guest, known: Guest | None) -> Guest:
+def _arrived(guest: Invitee, known: Invitee | None) -> Invitee:
     """Return the book's entry as arrived, unless it has become another invitation meanwhile."""
     known = known or guest
     return replace(known, arrived=True) if known.secret == guest.secret else known

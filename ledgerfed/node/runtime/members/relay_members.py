@@ -1,7 +1,8 @@
 """The members that a relay lets in: those of the file that it was given, and of the epochs that follow.
 
-A relay asks no chain. It hears the bulletins that it passes on, and follows an epoch when f + 1 validators of
-its present file tell the same members and rules. A newly given file replaces what it has learned.
+A relay asks no chain. It hears the announcements that it passes on, and follows an epoch when f + 1
+validators of its present file tell the same members and rules. A newly given file replaces what it has
+learned.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.announcements import BULLETIN, Bulletin, agreed_on, completed
+from ledgerfed.membership.announcements import ANNOUNCEMENT, FileAnnouncement, agreed_on, completed
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file
 from ledgerfed.protocol.canonical import document_hash
@@ -42,7 +43,7 @@ class RelayMembers:
         self._path = home / FILE
         self._given = given
         self._lock = threading.Lock()
-        self._told: dict[bytes, Bulletin] = {}
+        self._told: dict[bytes, FileAnnouncement] = {}
         self._followed: Followed | None = None
         try:
             with suppress(FileNotFoundError):
@@ -53,17 +54,17 @@ class RelayMembers:
             ) from error
 
     def hear(self, message: Any) -> None:
-        """Take note of a message that passes, if it is a member's bulletin; any thread may call it."""
+        """Take note of a message that passes, if it is a member's announcement; any thread may call it."""
         followed = self._followed
         if followed is None or message.attachment is None or message.payload is None:
             return
         with suppress(LedgerFedError):  # nobody's, a faulty member's, or a later release's
             envelope, signature = read_credentials(message.attachment.to_bytes())
-            if envelope.topic == BULLETIN and keccak(data := message.payload.to_bytes()) == envelope.data:
+            if envelope.topic == ANNOUNCEMENT and keccak(data := message.payload.to_bytes()) == envelope.data:
                 file = followed.file
                 require_authentic(envelope, signature, file.federation, file.addresses, EVERYONE)
                 sender = file.addresses[envelope.sender]
-                said = Bulletin.from_bytes(data)
+                said = FileAnnouncement.from_bytes(data)
                 with self._lock:
                     if said.epoch >= self._told.get(sender, said).epoch:  # anybody can send an old one again
                         self._told[sender] = said

@@ -1,4 +1,4 @@
-"""A member's door on its one port."""
+"""A member's join endpoint on its one port."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.join_server import Host, reception
 from ledgerfed.store.port_note import read_port_note
 from ledgerfed.transport.tls import TlsKey
-from ledgerfed.transport.tunnel.address import CHAIN, DOOR
+from ledgerfed.transport.tunnel.address import CHAIN, JOIN_ENDPOINT
 from ledgerfed.transport.tunnel.services import LOOPBACK, Service, offered, offering
 
 
 @contextmanager
-def tunnelled_door(home: Path, signer: Signer, host: Callable[[], Host], address: str) -> Iterator[None]:
+def tunnelled_endpoint(home: Path, signer: Signer, host: Callable[[], Host], address: str) -> Iterator[None]:
     """Answer those whom the `host` expects, on the open one port that others dial at `address`."""
     key = TlsKey(signer)
     answering = partial(_through, home, host, address, key.pin)
     with reception(answering, LOOPBACK, 0, key.server_context()) as port:
         service = Service(port, admits=key.vouched.__eq__, invitations=lambda: host().token_hashes())
-        with offering(key, DOOR, service):
+        with offering(key, JOIN_ENDPOINT, service):
             yield
 
 

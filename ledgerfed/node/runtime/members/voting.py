@@ -122,9 +122,9 @@ class Voting:
                 self._heard[sender] = tuple(vote for vote in votes if vote.voter == sender)
 
     def _approved(self, motions: Sequence[Motion], file: FederationFile) -> Iterator[Motion]:
-        """Yield a vote for each guest that was approved without one, as before the founding."""
+        """Yield a vote for each invitee that was approved without one, as before the founding."""
         voted = {*map(identity, motions)}
-        for name, guest in invitees.GuestBook(self._running.home).read().items():
+        for name, guest in invitees.Invitees(self._running.home).read().items():
             if guest.approved and guest.node is not None and not guest.arrived and name not in file.places:
                 motion = Admission(replace(guest.node, name=name))
                 if identity(motion) not in voted and not motion.is_over(self._agent.view):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.federation_file import FOUNDED
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import Invitees
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import EARLIER, KEY, SEED_FILE
 from ledgerfed.store.privacy import FILE, is_private, keep_private
@@ -20,7 +20,7 @@ def settle_founders_privacy(home: Path, setting: bool | None, file: Path) -> Non
         ConfigurationError: the setting is false, and the federation was founded in a private directory.
     """
     is_founded = any((home / name).exists() for name in (FOUNDED, EARLIER, SEED_FILE))
-    if setting is None and not is_founded and not GuestBook(home).read():
+    if setting is None and not is_founded and not Invitees(home).read():
         setting = True
     if setting:
         keep_private(home)

@@ -47,7 +47,7 @@ FIRST_PORT, LAST_PORT = 9100, 30_000
 FOUNDER_PORTS: Final = 3
 """A founder's machine listens for partners, for the other nodes, and for who asks its chain."""
 NODE_PORT, CHAIN_PORT = 1, 2
-"""How far after the partners' door the founder's node and its chain listen."""
+"""How far after the partners' join endpoint the founder's node and its chain listen."""
 BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
 _LATER: Final = (

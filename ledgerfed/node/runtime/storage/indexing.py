@@ -74,14 +74,14 @@ class Indexing:
         return observer.last_error
 
     def await_first_look(self, seconds: float) -> None:
-        """Return once the index has caught up or a look has failed, and after `seconds` at the latest."""
+        """Return once the index has caught up or a poll has failed, and after `seconds` at the latest."""
         deadline = time.monotonic() + seconds
         while not (self._caught_up.wait(0.05) or self.watch.sight().error or time.monotonic() > deadline):
             pass
 
     @contextmanager
     def running(self, seconds: float, tell: Callable[[], None], *, from_copy: bool = False) -> Iterator[None]:
-        """Follow the chain in a thread, as soon as it answers; `tell` is called when there may be news.
+        """Follow the chain in a thread, as soon as it answers; `tell` is called when something may be new.
 
         `from_copy`: first index the member's copy of the embedded chain.
         """
@@ -122,7 +122,7 @@ class Indexing:
         )
 
     def _noting(self, observer: Observer, tell: Callable[[], None]) -> Callable[[], None]:
-        """Return a `tell` that first hands each new look to the watch."""
+        """Return a `tell` that first hands each new poll to the watch."""
         noted = None
 
         def told() -> None:

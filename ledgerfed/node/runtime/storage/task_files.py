@@ -16,7 +16,7 @@ from pathlib import Path
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml
-from ledgerfed.membership.endpoint_note import FILE as DOOR_NOTE
+from ledgerfed.membership.endpoint_note import FILE as ENDPOINT_NOTE
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.task import Task, task_named
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
@@ -58,7 +58,7 @@ def task_name_in(home: Path, founders_files: Sequence[Path] = ()) -> object:
     with suppress(*unreadable):
         return read_federation_file(home / FOUNDED).config.task_name
     with suppress(*unreadable):
-        return task_in_settings({**json.loads((home / DOOR_NOTE).read_bytes())["decisions"]})
+        return task_in_settings({**json.loads((home / ENDPOINT_NOTE).read_bytes())["decisions"]})
     if not (home / FOUNDED).exists():  # else the settings nearby may be another federation's
         for file in founders_files:
             with suppress(*unreadable):

@@ -35,7 +35,7 @@ from ledgerfed.protocol.charter import Charter, Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import study_held
 
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 FIRST_RETRY, LONGEST_RETRY = 0.5, 60.0
 _SAID: Final = {
     Stance.APPROVE: "approves",
@@ -90,10 +90,10 @@ class _Agreement:
     def run(self) -> None:
         with suppress(Stopped), pausing_by(self._control.pause):
             while True:
-                self._guarded("", self._look)
-                self._control.pause(LOOK_SECONDS)
+                self._guarded("", self._poll_once)
+                self._control.pause(POLL_SECONDS)
 
-    def _look(self) -> None:
+    def _poll_once(self) -> None:
         if not self._present:
             return
         records = self._exchange.look(self._ever)
@@ -101,7 +101,7 @@ class _Agreement:
             self._control.tell.once("trouble", str(error), study=name)
         self._declining.look()
         for record in records:
-            self._tell_news(record)
+            self._report_new_data(record)
             self._guarded(record.name, partial(self._advance, record))
 
     def _guarded(self, study: str, work: Callable[[], None]) -> None:
@@ -133,7 +133,7 @@ class _Agreement:
             return
         if (folder / JOINED).exists():
             with suppress(BlockingIOError), study_held(folder, wait=False):
-                if self._has_part(self._book.record_in(folder)):  # it may have been erased since the look
+                if self._has_part(self._book.record_in(folder)):  # it may have been erased since the poll
                     take_up(self._running, record)
         elif record.runs_at(self._me):
             said = (
@@ -155,7 +155,7 @@ class _Agreement:
         """Return whether this node has a part in a study; a leaver's is to sign its own removal."""
         return record.stage is Stage.STARTED and self._me in record.founders and not record.is_erased
 
-    def _tell_news(self, record: StudyRecord) -> None:
+    def _report_new_data(self, record: StudyRecord) -> None:
         before, name = self._told.get(record.name), record.name
         tell = partial(self._control.tell, study=name)
         if record.waits_for(self._me) and name not in self._asked:

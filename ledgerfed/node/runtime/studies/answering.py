@@ -12,7 +12,7 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.declared_sizes import own_stake_in_words
+from ledgerfed.membership.declared_sizes import own_size_in_words
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.join_client import require_named
@@ -57,7 +57,7 @@ from ledgerfed.protocol.charter import (
 )
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.task import CONSORTIUM
-from ledgerfed.protocol.totals import Stake
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.chain_place import remembered_chain
 from ledgerfed.store.study_folders import STUDIES
 from ledgerfed.transport import Links
@@ -161,7 +161,7 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
     with book.draft() as folder:
         founder = task.found(folder, replace(founder, decisions=decisions), tell)
         stake = task.stake(founders_site(folder, founder, tell), founder.decisions)
-        _tell_stake(stake, founder.decisions, tell)
+        _report_size(stake, founder.decisions, tell)
         proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
         config = configuration_for(proposal, len(invited))
         proposal = replace(proposal, planned=config.hash())
@@ -242,7 +242,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         if is_signed and newest is not None:  # any other would take a member out of a study that has started
             stake, least = newest.answer.stake, newest.answer.least
         else:
-            _tell_stake(stake, settings, tell)
+            _report_size(stake, settings, tell)
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
             approval = _signed(signer, record, Stance.APPROVE, stake=stake, least=least, exposes=exposes)
             book.add_answer(record, approval)
@@ -328,11 +328,11 @@ def _require_least(least: int, invited: int) -> None:
         )
 
 
-def _is_approved(record: StudyRecord, member: bytes, stake: Stake | None, least: int) -> bool:
+def _is_approved(record: StudyRecord, member: bytes, stake: DeclaredSize | None, least: int) -> bool:
     """Return whether an approval stands as it would be signed now, or the study has started with it.
 
     Raises:
-        ConflictError: it has started, and the approval does not cover this stake.
+        ConflictError: it has started, and the approval does not cover this declared size.
     """
     newest = record.newest(member)
     if newest is None or newest.answer.stance is not Stance.APPROVE:
@@ -396,9 +396,9 @@ def _require_true_chain(home: Path, record: StudyRecord) -> None:
         )
 
 
-def _tell_stake(stake: Stake | None, settings: Settings, tell: Reporter) -> None:
+def _report_size(stake: DeclaredSize | None, settings: Settings, tell: Reporter) -> None:
     if stake is not None:
-        tell("size", own_stake_in_words(stake, of_network=settings.agrees_on_sizes), **stake.document())
+        tell("size", own_size_in_words(stake, of_network=settings.agrees_on_sizes), **stake.document())
 
 
 def _require_invited(record: StudyRecord, member: bytes) -> None:
@@ -420,7 +420,7 @@ def _signed(
     stance: Stance,
     *,
     reason: str = "",
-    stake: Stake | None = None,
+    stake: DeclaredSize | None = None,
     least: int = FEWEST_IN_STUDY,
     exposes: tuple[bytes, ...] = (),
 ) -> SignedAnswer:

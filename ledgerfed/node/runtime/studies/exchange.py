@@ -6,7 +6,7 @@ Rules:
 - a proposal counts if all whom it names are, or were, members; and of one proposer, MOST_OPEN that have not
   started or been withdrawn;
 - of one proposer's studies that this site has not approved, it keeps MOST_KEPT, with MOST_SETTINGS together;
-- one member gets MOST_FETCHES and about FETCH_SECONDS in a look, and MOST_REFUSALS of its faults are told;
+- one member gets MOST_FETCHES and about FETCH_SECONDS in a poll, and MOST_REFUSALS of its faults are told;
 - an inventory is worked off once, so two nodes that cannot agree do not keep asking each other.
 """
 
@@ -40,7 +40,7 @@ MOST_SETTINGS: Final = 1 << 24
 """Characters."""
 MOST_FETCHES: Final = 16
 FETCH_SECONDS: Final = 1.0
-"""From one member in one look, so that a long inventory or slow answers hold up no other."""
+"""From one member in one poll, so that a long inventory or slow answers hold up no other."""
 LONGEST_INVENTORY: Final = 1 << 22
 """Bytes: some 25,000 studies."""
 MOST_REFUSALS, LONGEST_REFUSAL = 16, 300
@@ -105,7 +105,7 @@ class StudyExchange:
         for message in self._transport.receive(INVENTORY, self._index):
             self._hear(message.sender, message.data)
         for sender in [*self._wanted]:
-            with suppress(WaitTimeoutError):  # the next look asks again
+            with suppress(WaitTimeoutError):  # the next poll asks again
                 self._fetch(sender)
         return self._take_stock()
 

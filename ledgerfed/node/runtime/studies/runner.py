@@ -31,7 +31,7 @@ from ledgerfed.node.runtime.studies.turns import Turns
 from ledgerfed.transport.study_keys import StudyKeys
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
-LOOK_SECONDS: Final = 0.5
+POLL_SECONDS: Final = 0.5
 AWAKE_SECONDS: Final = 5.0
 """Between two requests to the chain's host to stay awake."""
 STOP_SECONDS: Final = 3.0
@@ -84,13 +84,13 @@ class StudyRunner:
     def _tend(self, shared: Shared, over: threading.Event) -> None:
         while True:
             try:
-                self._look(shared)
+                self._poll_once(shared)
             except Exception as error:  # noqa: BLE001 - this thread serves all studies, and tries again
                 shared.consortium.control.tell.once("trouble", f"studies cannot be started: {error}")
-            if over.wait(LOOK_SECONDS):
+            if over.wait(POLL_SECONDS):
                 return
 
-    def _look(self, shared: Shared) -> None:
+    def _poll_once(self, shared: Shared) -> None:
         own = shared.consortium.setup.signer.address
         records = self._book.read()
         for name, node in tuple(self._nodes.items()):
@@ -124,5 +124,5 @@ class StudyRunner:
             while node.thread.is_alive():
                 if time.monotonic() - began >= (STOP_SECONDS if is_ending.is_set() else RECONNECT_SECONDS):
                     return
-                node.thread.join(LOOK_SECONDS)
+                node.thread.join(POLL_SECONDS)
         self._nodes.clear()

@@ -7,7 +7,7 @@ from dataclasses import MISSING, asdict, fields
 from pathlib import Path
 
 from ledgerfed.errors import LedgerFedError, NotFoundError
-from ledgerfed.membership.endpoint_note import read_door_note
+from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.secure_settings import mode_of
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_words import in_words
@@ -40,7 +40,7 @@ def proposed_in_words(record: StudyRecord, *, loads: bool) -> dict[str, str]:
 
 def root_settings(home: Path) -> Settings:
     """Return the settings in force of the root study; NotFoundError: this site has not kept them."""
-    file, note = require_founded(home), read_door_note(home)
+    file, note = require_founded(home), read_endpoint_note(home)
     if note is None:
         raise NotFoundError(
             f"{home} has not kept the settings of {file.config.name!r}; run its node once while the "

@@ -34,7 +34,7 @@ from ledgerfed.tasks.risk.model.one_table import joined_by
 from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
 from ledgerfed.tasks.withdrawal import State, Withdrawal, units_of
 
-LOOK_SECONDS: Final = 1.0
+POLL_SECONDS: Final = 1.0
 
 
 def withdraw(member: RiskNode, ids: Sequence[str | int], wait: float) -> tuple[Withdrawal, ...]:
@@ -117,7 +117,7 @@ def _awaited(
         while member.data.round == last:
             if time.monotonic() >= deadline or _obstacles(home):
                 return _states(member, withdrawn, entries)
-            time.sleep(LOOK_SECONDS)
+            time.sleep(POLL_SECONDS)
 
 
 @dataclass(eq=False)
