@@ -101,6 +101,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     # These files run whole federations: first, so that no worker ends alone with one.
     first = Path(__file__).parent, Path(__file__).with_name("end_to_end")
     items.sort(key=lambda item: item.path.parent not in first and not item.path.stem.endswith("_nodes"))
+    # One file makes the demonstration at once, so that no other worker waits for it later.
+    items.sort(key=lambda item: item.path.stem != "test_demo_risk")
 
 
 def pytest_collection_finish() -> None:

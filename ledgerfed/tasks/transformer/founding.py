@@ -10,6 +10,7 @@ from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Line
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.runtime.proposal import Request
+from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.tasks.forecast import lines as forecast_lines
@@ -24,7 +25,8 @@ from ledgerfed.tasks.risk.init import risk_founder
 from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
-_OF_LINEAR: Final = ("min_series", "magnitude", "min_events", "min_units", "ridge", "site_intercepts")
+_OF_CASES: Final = {"horizon", "every", "publish_units", "nonlinear"}
+_OF_LINEAR: Final = {"min_series", "magnitude", *field_names(RiskPlan)} - _OF_CASES
 
 
 def read_file(file: FounderFile) -> Chosen:
@@ -33,7 +35,7 @@ def read_file(file: FounderFile) -> Chosen:
     shared = dict(file.shared)
     if (task := shared.pop("transformer", None)) not in (FORECAST, RISK):
         raise InvalidValueError(f'transformer is "{FORECAST}" or "{RISK}", got {task!r}')
-    for name in sorted(shared.keys() & {*_OF_LINEAR}):  # ignored, a limit would seem to protect people
+    for name in sorted(shared.keys() & _OF_LINEAR):  # ignored, a limit would seem to protect people
         raise InvalidValueError(f"{name} has no effect on the Transformer; remove it, or use a linear task")
     client = read_client(file).resolved(file.path.parent)
     if client.public is not None:

@@ -10,6 +10,9 @@ from typing import Any
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk_basis import AUTO
+from ledgerfed.tasks.risk.options import RiskPlan
+
+_USUAL = RiskPlan()
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,13 +26,13 @@ class RiskOptions:
     """
 
     outcome: str = "y"
-    horizon: Any = ""
-    every: Any = ""
-    ridge: str | float = AUTO
-    site_intercepts: bool = False
-    nonlinear: bool = True
-    min_events: int = 5
-    min_units: int = 2
+    horizon: Any = _USUAL.horizon
+    every: Any = _USUAL.every
+    ridge: str | float = _USUAL.ridge
+    site_intercepts: bool = _USUAL.site_intercepts
+    nonlinear: bool = _USUAL.nonlinear
+    min_events: int = _USUAL.min_events
+    min_units: int = _USUAL.min_units
     encoders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     units: Mapping[str, Mapping[str, tuple[float, float]]] = field(default_factory=dict)
 
