@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -139,3 +140,12 @@ def test_a_dead_citation_in_code_and_a_page_outside_every_index_are_found(tmp_pa
     project = small_project(tmp_path, **files)
     assert project.dead_citations("ledgerfed/a.py") == ["ledgerfed/a.py:2: no decision record: docs/adr/0002"]
     assert project.unlinked_pages() == ["docs/lost.md"]
+
+
+@pytest.mark.parametrize("home", re.findall(r"`([\w/]+)/__init__.py`", PROJECT.text("docs/architecture.md")))
+def test_the_files_of_a_route_exist(home):
+    package = ROOT / "ledgerfed" / home
+    named = re.findall(r"`([a-z0-9_/]+(?:/|\.py|\.vy))`", (package / "__init__.py").read_text("utf-8"))
+    bases = (package, ROOT / "ledgerfed", ROOT)
+    assert len(named) > 5
+    assert [name for name in named if not any((base / name).exists() for base in bases)] == []

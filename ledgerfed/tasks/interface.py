@@ -1,4 +1,4 @@
-"""The public names that a task in another package is written against (docs/architecture.md)."""
+"""The public names that a task in another package is written against (docs/how-to/plug-ins.md)."""
 
 from ledgerfed.audit.results.value import Curve, Estimate, ForestPlot, LineChart, Results, Table
 from ledgerfed.membership.data_use import DataUse, Patients, Read

@@ -1,1 +1,14 @@
-"""Reads users' tables into series, and writes tables for them."""
+"""Reads users' tables into series, and writes tables for them.
+
+The route of a table. Paths are under this package, or else under ledgerfed.
+
+Nodes, `init` and simulations share steps 3 to 5 (`panels.py`), and a data frame enters at step 3
+(`dataframe.py`).
+
+1. A file or a query gives cells. Its header and its times are found, and rows without a time are left out
+   (`read.py`, `statistics_files.py`, `headers.py`, `time_axis.py`, `dated.py`).
+2. The target and the key columns are found (`schema.py`, `series_keys.py`).
+3. Rows are split into series, on each one's local clock (`series_rows.py`).
+4. The frequency is found, and rows are put on its grid or aggregated (`regular.py`, `resample.py`).
+5. Doubtful values are left out, and covariates added (`outliers.py`, `panels.py`).
+"""
