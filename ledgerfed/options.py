@@ -8,7 +8,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from enum import Flag, auto
@@ -153,7 +153,7 @@ def with_parameters(
     return cast(Function, call)
 
 
-def simulates(*groups: type) -> Callable[[Function], Function]:
+def simulates(*groups: type, without: Collection[str] = ()) -> Callable[[Function], Function]:
     """Give a function that ends with `**settings` a keyword for each setting that simulations have."""
 
     def decorate(function: Function) -> Function:
@@ -161,7 +161,7 @@ def simulates(*groups: type) -> Callable[[Function], Function]:
         keywords = (
             Parameter(name, Parameter.KEYWORD_ONLY, default=one.default)
             for name, one in settings_of(*groups, scope=Scope.SIMULATION).items()
-            if all(name != parameter.name for parameter in own)
+            if name not in (*without, *(parameter.name for parameter in own))
         )
         return with_parameters(function, [*own, *keywords])
 

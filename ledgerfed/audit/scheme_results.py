@@ -41,7 +41,7 @@ def model_results(
 ) -> Results:
     """Return what the certified rounds with these manifests, oldest first, show to every member."""
     model = to_hex(manifests[-1].model if manifests else config.genesis_model().hash())
-    said = f"The newest model is that of round {manifests[-1].round}." if manifests else NO_ROUND
+    said = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
     tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
     details = {"state": "running", "sums": 0, "model": model, "members": []}
     return Results(tables=tables, notes=(said,), details=details)
@@ -55,7 +55,7 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
         title="Odds ratios",
         x_title="odds ratio",
         estimates=[Estimate(one.feature, one.odds_ratio, one.lower, one.upper) for one in clearest],
-        caption=f"The clearest {len(clearest)} of {len(known)}, with 95 % intervals.",
+        caption=f"With 95 % intervals; the clearest first, and at most {MOST_ESTIMATES}.",
         of_ratios=True,
     )
     return Table.of_records(

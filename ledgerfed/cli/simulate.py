@@ -211,6 +211,8 @@ def simulate(
             cases=cases,
             levels=level or (),
             privacy=privacy,
+            epsilon=given["epsilon"],
+            delta=given["delta"],
             settings=read_options(RISK, built_in(RISK, Scope.SIMULATION), chosen, Scope.SIMULATION),
         )
         simulate_risk(risks, output, as_json=as_json)

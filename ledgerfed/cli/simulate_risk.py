@@ -32,6 +32,8 @@ class Asked:
     cases: Path | None
     levels: Sequence[float]
     privacy: str | None = None
+    epsilon: float | None = None
+    delta: float | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -39,7 +41,7 @@ class Asked:
             raise ConfigurationError(
                 f"--task risk takes one table with the outcomes of all members, got {len(self.files)}"
             )
-        if self.privacy not in (None, OPEN) or "epsilon" in self.settings:
+        if self.privacy not in (None, OPEN) or self.epsilon is not None:
             refuse_open_limits(self.settings)
         if len(self.levels) > 1:
             raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
@@ -61,7 +63,7 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         id_col=asked.series or "unique_id",
         time_col=asked.time or "ds",
         privacy=asked.privacy,
-        **{"horizon": asked.horizon or "", **asked.settings},
+        **{"horizon": asked.horizon or "", "epsilon": asked.epsilon, "delta": asked.delta, **asked.settings},
     )
     level = next(iter(asked.levels), 95)
     found = {

@@ -27,6 +27,7 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.node.simulation.byzantine import checked_byzantine
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.node.simulation.workspace import workspace_of
+from ledgerfed.options import simulates
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.forecast.defaults import BATCHES
@@ -43,6 +44,7 @@ from ledgerfed.tasks.forecast.simulation.members import grouped
 from ledgerfed.tasks.forecast.simulation.played import PlayClient
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation as Simulation
 from ledgerfed.tasks.network.clients.schedule import Schedule
+from ledgerfed.tasks.network.options import Rounds
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS as TRANSFORMER_ROUNDS
 from ledgerfed.tasks.transformer.simulation.forecast import play_transformer
@@ -55,6 +57,7 @@ ROUNDS: Final = 2
 MOST_BATCHES: Final = 64
 
 
+@simulates(Rounds, without=("proximal_mu",))
 def simulate(
     df: Any,
     h: int,
@@ -83,21 +86,10 @@ def simulate(
     privacy: str = OPEN,
     client: str | None = None,
     options: Mapping[str, Any] | None = None,
-    rule: str | None = None,
-    top_k: float | None = None,
-    bits: int | None = None,
-    gossip_steps: int | None = None,
-    patience: int | None = None,
-    fraction: float | None = None,
-    optimizer: str | None = None,
-    server_learning_rate: float | None = None,
-    server_momentum: float | None = None,
-    beta_1: float | None = None,
-    beta_2: float | None = None,
-    tau: float | None = None,
     sizes: Mapping[Any, int] | str | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
+    **plan: Any,
 ) -> Simulation:
     """Return a federation of the series of `df`, after it has trained.
 
@@ -136,9 +128,8 @@ def simulate(
         client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
             for 20 rounds. It needs the extra `torch`.
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
-        rule, top_k, bits, gossip_steps, patience, fraction, sizes, topology, degree: how the Transformer's
-            rounds go, as for `simulate_network`.
-        optimizer, server_learning_rate, server_momentum, beta_1, beta_2, tau: its server optimiser, likewise.
+        sizes, topology, degree, plan: how the Transformer's rounds go, as for `simulate_network`; `plan` are
+            a network's settings, such as `rule` and `optimizer`.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
             there are too few members for an attack or a workspace.
@@ -152,23 +143,7 @@ def simulate(
     byzantine = checked_byzantine(byzantine, ATTACKS)
     home = workspace_of(workspace)
     ledger = home is not None
-    round_options = RoundOptions.chosen(
-        rule=rule,
-        top_k=top_k,
-        bits=bits,
-        gossip_steps=gossip_steps,
-        patience=patience,
-        fraction=fraction,
-        optimizer=optimizer,
-        server_learning_rate=server_learning_rate,
-        server_momentum=server_momentum,
-        beta_1=beta_1,
-        beta_2=beta_2,
-        tau=tau,
-        sizes=sizes,
-        topology=topology,
-        degree=degree,
-    )
+    round_options = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
     play_client = _play_client(client, options, round_options)
     if play_client is not None:
         _require_simple_rounds(byzantine, privacy, ledger=ledger)

@@ -21,6 +21,7 @@ from ledgerfed.membership.declared_sizes import with_roster
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.node.runtime.proposal import Request
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.summing import totals_of
 from ledgerfed.node.runtime.task import task_named
@@ -113,6 +114,14 @@ def test_the_examples_setting_is_a_typed_flag_a_keyword_and_a_line_of_the_file()
     for file in map(Path, ("federation.toml", "second.toml")):
         assert "most_parts = 3000  # the most parts that a lot may have\n" in file.read_text()
         assert read_founder(file).decisions.configuration(4, 1.0).plan.sums[0][1].bound == 3000
+
+
+def test_a_successor_takes_the_examples_setting():
+    task = task_named("defect_rate")
+    request = Request(
+        file=Path("s.toml"), source=Source("north.csv"), name="s", members=4, options={"most_parts": 2500}
+    )
+    assert task.succeed(request, task.settings(name="s", members=4)).founder.decisions.most_parts == 2500
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
@@ -23,6 +23,7 @@ from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
+from ledgerfed.options import given_for
 from ledgerfed.protocol.privacy import SECURE_SUM
 
 if TYPE_CHECKING:
@@ -92,8 +93,9 @@ class Task(TaskSettings):
         """
         from ledgerfed.node.runtime.proposal import Proposal
 
-        refuse_options(request.options, earlier.task_name())
-        return Proposal(request.founder(earlier))
+        chosen = given_for(type(earlier), request.options)
+        refuse_options(request.options.keys() - chosen, earlier.task_name())
+        return Proposal(request.founder(replace(earlier, **chosen)))
 
     def settings_in_words(self, settings: Any) -> dict[str, str]:
         """Return the task's own settings by subject, for a member that reads or compares proposals."""

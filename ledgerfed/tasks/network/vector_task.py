@@ -25,6 +25,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.task import Recorder, Seat, Task, refuse_options
+from ledgerfed.options import given_for
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
@@ -99,6 +100,7 @@ class VectorTask(Task):
             basis=None,
             plan=plan,
             score_seconds=max(earlier.score_seconds, measured.score_seconds),
+            **given_for(type(earlier), request.options),
         )
         return replace(proposal, founder=replace(proposal.founder, decisions=decisions))
 

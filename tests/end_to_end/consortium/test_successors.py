@@ -159,3 +159,16 @@ def test_a_plug_in_is_succeeded_only_by_a_member_that_names_it(sites, pair):
     unloaded = north.studies["second"].show()  # north has named the plug-in only for the first
     assert not unloaded.disclosure.is_complete
     assert [line.split()[1] for line in unloaded.differences] == ["name", "plan"]
+
+
+@pytest.mark.slow
+def test_a_successor_changes_the_settings_that_are_named_and_no_other(sites, pair):
+    north, _ = pair
+    risk = {"task": "risk", "target": "DIED", "predictors": "AGE", "privacy": "open", "publish_units": True}
+    north.propose("first", "rows.csv", **risk, site_intercepts=True, min_units=3, purpose="Predict")
+    sites.share()
+    north.propose(
+        "second", predecessor="first", privacy="open", publish_units=True, ridge=2, purpose="Shrink"
+    )
+    basis = settings(sites, "second").basis
+    assert (float(basis.ridge), basis.site_intercepts, basis.min_units) == (2, True, 3)

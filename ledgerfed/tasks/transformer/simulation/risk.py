@@ -22,6 +22,7 @@ from ledgerfed.node.simulation.loop import Until, announcing, play_task
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.record import KeptModel, required_best
 from ledgerfed.node.simulation.verdicts import released_first, round_table, verdict_table
+from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
@@ -32,6 +33,7 @@ from ledgerfed.tasks.network.clients.export import write_safetensors
 from ledgerfed.tasks.network.clients.learner import Learner, Vector
 from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.history import history_table
+from ledgerfed.tasks.network.options import Rounds
 from ledgerfed.tasks.network.simulation.attacks import with_attacks
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
@@ -63,6 +65,7 @@ ROUNDS: Final = 40
 ALONE: Final = "transformer alone"
 
 
+@simulates(Rounds, without=("proximal_mu",))
 @one_thread()
 def simulate_risk_transformer(
     outcomes: Data,
@@ -71,18 +74,6 @@ def simulate_risk_transformer(
     *,
     rounds: int = ROUNDS,
     byzantine: Mapping[Any, str] | None = None,
-    rule: str | None = None,
-    top_k: float | None = None,
-    bits: int | None = None,
-    gossip_steps: int | None = None,
-    patience: int | None = None,
-    fraction: float | None = None,
-    optimizer: str | None = None,
-    server_learning_rate: float | None = None,
-    server_momentum: float | None = None,
-    beta_1: float | None = None,
-    beta_2: float | None = None,
-    tau: float | None = None,
     sizes: Mapping[Any, int] | str | None = None,
     topology: str = FULL,
     degree: int = DEGREE,
@@ -96,10 +87,11 @@ def simulate_risk_transformer(
     units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
     cache: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
+    **plan: Any,
 ) -> RiskTransformerSimulation:
     """Train the Transformer among the members that `member_col` names, with the rounds that real nodes run.
 
-    The arguments from `byzantine` to `degree` are those of `simulate_network`.
+    The arguments from `byzantine` to `degree`, and the settings in `plan`, are those of `simulate_network`.
     `options` has `steps`, `batch_size` or `learning_rate`. The other arguments are those of `simulate_risk`;
     docs/how-to/transformer.md explains the method.
     Raises:
@@ -109,23 +101,7 @@ def simulate_risk_transformer(
     from ledgerfed.tasks.transformer.model.risk_client import SCHEDULE, RiskClient
 
     checked_count("rounds", rounds)
-    round_options = RoundOptions.chosen(
-        rule=rule,
-        top_k=top_k,
-        bits=bits,
-        gossip_steps=gossip_steps,
-        patience=patience,
-        fraction=fraction,
-        optimizer=optimizer,
-        server_learning_rate=server_learning_rate,
-        server_momentum=server_momentum,
-        beta_1=beta_1,
-        beta_2=beta_2,
-        tau=tau,
-        sizes=sizes,
-        topology=topology,
-        degree=degree,
-    )
+    round_options = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
     schedule = SCHEDULE.chosen(options or {})
     shown = Progress(on_progress, cache)
     chosen = RiskOptions(outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {})
