@@ -6,6 +6,7 @@ import gc
 import json
 import os
 import pwd
+import re
 import shutil
 import signal
 import sys
@@ -61,6 +62,7 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     signal.signal(signal.SIGINT, signal.default_int_handler)
 
 _NUMBERS = count(1)
+_ALL_SLOW = re.compile(r"^pytestmark = .*pytest\.mark\.(slow|ci)\b", re.MULTILINE)
 ENGINES = ["sqlite", pytest.param("postgresql", marks=pytest.mark.integration)]
 _DIRECTORIES_OF_INTEGRATION = frozenset({"chain_devnet", "clients", "contracts", "ledger", "simulation"})
 _FIXTURES_OF_INTEGRATION = frozenset({"chain", "devnet", "postgres_socket", "serve", "demonstration"})
@@ -73,10 +75,20 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     )
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """In a quick run, import no file whose tests are all slow."""
+    if not config.getoption("markexpr").startswith("not slow"):
+        return None
+    if collection_path.name.startswith("test_") and collection_path.suffix == ".py":
+        return bool(_ALL_SLOW.search(collection_path.read_text("utf-8"))) or None
+    return collection_path == Path(__file__).with_name("experiments") or None
+
+
 def _mark_slow(items: list[pytest.Item]) -> None:
     """Mark the tests that are `ci`, and the further cases of those that are `slow_after_first`.
 
-    A case that is marked `slow` by itself stays out of CI, whatever its function says.
+    A case that is marked `slow` by itself stays out of CI, whatever its function says. Any other test of the
+    demonstration is `ci`, since playing that takes most of a minute.
     """
     begun = set()
     for item in items:
@@ -84,7 +96,10 @@ def _mark_slow(items: list[pytest.Item]) -> None:
             item.own_markers[:] = [mark for mark in item.own_markers if mark.name != "ci"]
     for item in (item for item in items if not item.get_closest_marker("slow")):
         function = item.nodeid.partition("[")[0]
-        if item.get_closest_marker("slow_after_first") and function not in begun:
+        if "demonstration" in getattr(item, "fixturenames", ()):
+            item.add_marker(pytest.mark.ci)
+            item.add_marker(pytest.mark.slow)
+        elif item.get_closest_marker("slow_after_first") and function not in begun:
             begun.add(function)
         elif item.get_closest_marker("slow_after_first") or item.get_closest_marker("ci"):
             item.add_marker(pytest.mark.slow)
@@ -101,8 +116,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     # These files run whole federations: first, so that no worker ends alone with one.
     first = Path(__file__).parent, Path(__file__).with_name("end_to_end")
     items.sort(key=lambda item: item.path.parent not in first and not item.path.stem.endswith("_nodes"))
-    # One file makes the demonstration at once, so that no other worker waits for it later.
-    items.sort(key=lambda item: item.path.stem != "test_demo_risk")
 
 
 def pytest_collection_finish() -> None:

@@ -259,6 +259,7 @@ def test_a_key_that_two_nodes_had_leads_to_the_one_that_had_it_last(serve_with_r
     assert served.get(f"/nodes/0x{chain.now.members[0].hex()}").json()["node"]["index"] == 0
 
 
+@pytest.mark.slow
 def test_a_void_certificate_names_its_evidence_once_the_manifest_is_here(serve) -> None:
     served = serve(empty=True)
     chain = served.chain

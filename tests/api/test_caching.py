@@ -99,6 +99,7 @@ def test_a_reputation_before_the_end_of_a_round_is_never_kept_for_the_one_after_
     assert "immutable" in after.headers["cache-control"]
 
 
+@pytest.mark.slow
 def test_a_certificate_becomes_immutable_only_behind_its_challenge_window(serve) -> None:
     served = serve()
     served.chain.score()

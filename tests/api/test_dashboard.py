@@ -125,6 +125,7 @@ def test_reputations_are_drawn_as_the_api_has_them(served):
     )
 
 
+@pytest.mark.slow
 def test_a_risk_federation_draws_the_log_losses_of_its_convergence(tmp_path, empty_store):
     shutil.copytree(empty_store, tmp_path, dirs_exist_ok=True)
     with open_store(tmp_path) as store, TestClient(create_app(Settings(workspace=tmp_path))) as client:

@@ -59,6 +59,7 @@ def assert_page(html: str) -> None:
     assert NAMES[1] not in html
 
 
+@pytest.mark.slow
 def test_a_member_reads_it_in_python_and_on_the_command_line(directory):
     member = lf.open(directory)
     assert member.coefficients().withheld.tolist() == WITHHELD
@@ -74,6 +75,7 @@ def test_a_member_reads_it_in_python_and_on_the_command_line(directory):
     assert not re.search(r"patients +age", printed)
 
 
+@pytest.mark.slow
 def test_rest_and_the_dashboard_say_it(directory, walk):
     with TestClient(create_app(Settings(workspace=directory))) as client:
         latest = f"/v1/federations/0x{walk.federation.contract.hex()}/rounds/latest"

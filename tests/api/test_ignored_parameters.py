@@ -23,6 +23,7 @@ def home(tmp_path_factory, empty_store):
         yield client
 
 
+@pytest.mark.slow
 def test_the_level_of_risks_is_taken_from_the_query_by_get_and_post(home):
     for ask in (
         lambda query: home.get(f"/v1/risks{query}"),

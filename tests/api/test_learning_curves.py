@@ -114,6 +114,7 @@ def test_an_admitted_update_that_earned_nothing_is_told_apart():
     assert shown_verdict(Verdict(0, Reason.ADMITTED, measures=(("new", 1),))) == ("good", "took part")
 
 
+@pytest.mark.slow
 def test_a_finished_training_has_no_round_under_way(tmp_path, empty_store):
     shutil.copytree(empty_store, tmp_path, dirs_exist_ok=True)
     walk = NetworkWalk()

@@ -97,6 +97,7 @@ def test_every_route_answers_for_a_network_or_says_why_not(lab):
             assert reason is None or reason in answer.text, (asked, answer.text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", ["/", "/model", "/history", "/rounds", "/rounds/3", "/members/4", "/trail"])
 def test_no_page_speaks_of_forecasts_and_names_stay_text(lab, page):
     assert not OF_FORECASTS.search(lab.words(page))

@@ -17,7 +17,7 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages.words import next_step
-from ledgerfed_api.routes.live import Bell, _poll_once
+from ledgerfed_api.routes.live import Bell, _look
 from support.federations.simulated_federation import write_names
 from support.harness.node_processes import called
 from support.harness.waiting import PATIENCE, until
@@ -157,6 +157,7 @@ def test_a_member_has_its_reputation_and_what_became_of_its_updates(show):
     assert text.count("sent a copy of another update") == 1
 
 
+@pytest.mark.slow
 def test_a_damaged_document_takes_only_the_page_of_its_round(serve):
     served = serve()
     damaged = served.chain.now.certified[-1]
@@ -176,6 +177,7 @@ def test_the_trail_tells_each_event_in_a_sentence_and_can_be_narrowed(show):
     assert "was let in" not in given_up
 
 
+@pytest.mark.slow
 def test_only_people_at_the_machine_have_a_report_written(serve):
     served = serve()
     served.client.app.state.report = lambda ending: f"a {ending}".encode()
@@ -283,15 +285,15 @@ def test_a_program_elsewhere_gets_forecasts_only_with_a_key_that_was_not_taken_b
 def test_a_listener_hears_every_event_once_also_after_a_break(serve):
     served = serve()
     desk, federation = served.client.app.state.desk, served.path.rsplit("/", 1)[1]
-    _, now, lines = _poll_once(desk, federation, None)
+    _, now, lines = _look(desk, federation, None)
     assert lines == []
     served.chain.abort()
     served.observer.advance()
-    reached, after, (line,) = _poll_once(desk, federation, now)
+    reached, after, (line,) = _look(desk, federation, now)
     name, event, data = line.strip().split("\n")
     assert event == "event: ledger"
     assert json.loads(data.removeprefix("data: "))["kind"] == "Aborted"
-    assert _poll_once(desk, federation, after)[2] == []
+    assert _look(desk, federation, after)[2] == []
     assert reached.number == served.chain.head().number
     assert name.startswith("id: ")
     answer = served.get("/events", headers={"last-event-id": "nonsense"})
@@ -309,6 +311,7 @@ def test_whoever_listens_is_woken_when_the_index_has_looked_at_the_chain():
     asyncio.run(listen())
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_who_has_stopped_listening_takes_nobodys_place(served):
     """A hundred may listen at once; a closed browser must not count for ever."""

@@ -53,6 +53,7 @@ def no_task_is_loaded(monkeypatch):
     assert loaded == []
 
 
+@pytest.mark.slow
 def test_the_resources_name_the_task_and_show_rounds_members_and_models(served):
     walk, client = served
     path = f"/v1/federations/{to_hex(walk.federation.contract)}"

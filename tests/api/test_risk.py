@@ -228,6 +228,7 @@ def test_files_are_encoded_again_only_when_they_have_changed(new_clinic, monkeyp
     assert re.search("There is no list: .*labs.csv", words(clinic.home.get("/risks")))
 
 
+@pytest.mark.slow
 def test_ids_and_times_have_the_usual_names_whatever_the_files_call_them(new_clinic):
     clinic = new_clinic()
     expected = clinic.home.get("/v1/risks").json()["items"]

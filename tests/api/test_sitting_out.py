@@ -29,6 +29,7 @@ def note(served, **facts):
     (served.workspace / FILE).write_text(json.dumps(document))
 
 
+@pytest.mark.slow
 def test_a_server_without_a_node_tells_of_aborts_and_absences_until_a_round_is_certified(serve) -> None:
     served = serve(empty=True)
     write_names(served.workspace, NAMES)

@@ -13,6 +13,7 @@ from ledgerfed.protocol.manifest import Manifest
 LATE = 2
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("age", [1, 2])
 def test_a_late_update_replays_with_the_weight_that_was_certified(begun, tmp_path, age) -> None:
     walk = begun()

@@ -81,6 +81,7 @@ def test_threads_without_http_may_share_a_chain(server: DevnetServer) -> None:
     assert web3.eth.get_balance(web3.eth.accounts[19]) == 10_000 * 10**18 + CLIENTS * SENDS
 
 
+@pytest.mark.slow
 def test_shuffled_nonces_of_many_clients_all_find_a_block_at_intervals() -> None:
     with DevnetServer(block_time=0.05) as server:
 

@@ -126,6 +126,7 @@ def test_two_servers_cannot_share_a_directory(tmp_path: Path) -> None:
         assert server.chain.head.header.number == 0
 
 
+@pytest.mark.slow
 def test_a_restart_needs_no_options_but_refuses_contradicting_ones(tmp_path: Path) -> None:
     address = "0x" + "c0" * 20
     with DevnetServer(tmp_path, fund={address: 5}, genesis_time=1_000) as server:

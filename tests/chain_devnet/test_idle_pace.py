@@ -13,6 +13,7 @@ from chain_devnet import DevnetServer, producer
 pytestmark = pytest.mark.integration
 
 
+@pytest.mark.slow
 def test_blocks_become_rare_when_many_were_empty_until_a_transaction_comes(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -87,6 +87,7 @@ def test_log_indices_run_through_the_block(web3: Web3, contract: Any) -> None:
     assert [log["logIndex"] for receipt in receipts for log in receipt["logs"]] == list(range(6))
 
 
+@pytest.mark.slow
 def test_two_hundred_logs_in_hundreds_of_blocks_are_one_question_to_the_store(
     server: DevnetServer, web3: Web3, contract: Any
 ) -> None:

@@ -170,6 +170,7 @@ def test_what_waits_at_a_follower_is_sealed_by_others() -> None:
         assert follower.chain.waiting == ()
 
 
+@pytest.mark.slow
 def test_nothing_is_sealed_before_the_peers_were_asked(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peers, "TIMEOUT_SECONDS", PATIENCE)
     with socket.create_server(("127.0.0.1", 0)) as silent:

@@ -74,6 +74,7 @@ def test_py_evms_own_chain_accepts_every_block(web3: Web3, server: DevnetServer,
     assert web3.eth.block_number == 8
 
 
+@pytest.mark.slow
 def test_equal_inputs_give_equal_hashes(artifact: dict[str, Any], deploy: Any) -> None:
     heads = []
     for _ in range(2):

@@ -21,6 +21,7 @@ def test_py_evm_and_eth_account_use_this_backend() -> None:
     assert isinstance(get_backend(), Libsecp256k1Backend)
 
 
+@pytest.mark.slow
 @settings(max_examples=10)
 @given(secrets, digests)
 def test_keys_and_signatures_are_those_of_pure_python(secret, digest) -> None:

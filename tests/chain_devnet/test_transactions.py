@@ -30,6 +30,7 @@ def sign(fields: dict[str, Any]) -> Transaction:
     return decode_transaction(bytes(Account.sign_transaction(fields, WHO.key).raw_transaction))
 
 
+@pytest.mark.slow
 @settings(max_examples=100)
 @given(
     nonce=uint64,

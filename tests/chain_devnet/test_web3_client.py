@@ -220,6 +220,7 @@ def test_code_that_never_ends_is_stopped(web3: Web3, method: str, monkeypatch: p
     assert (error["code"], "took too long" in error["message"]) == (-32005, True), "not out of gas at its end"
 
 
+@pytest.mark.slow
 def test_fees_follow_eip_1559(web3: Web3) -> None:
     for _ in range(3):
         web3.eth.send_transaction({"from": web3.eth.accounts[0], "to": web3.eth.accounts[1], "value": 1})

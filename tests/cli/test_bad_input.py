@@ -46,6 +46,7 @@ def workspace(tmp_path: Path) -> Path:
     return directory
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_no_server_at_the_url(workspace: Path) -> None:
     ended = called("audit", "export", "--dir", str(workspace), "--rpc", "http://127.0.0.1:1")
@@ -82,6 +83,7 @@ def test_a_directory_that_holds_no_federation(tmp_path: Path) -> None:
     refused(called("serve", "--dir", str(tmp_path)), 4, "holds no federation", "--dir")
 
 
+@pytest.mark.slow
 def test_a_demonstration_with_a_damaged_record_is_named_and_can_be_started_over(workspace: Path) -> None:
     (workspace / FOUNDED).rename(workspace / EARLIER)
     (workspace / "names.json").write_text("[]")

@@ -186,6 +186,7 @@ def test_a_founder_refuses_a_chain_whose_contracts_count_other_blocks(anvil, tmp
     assert "contracts see block 21000000" in ended.err
 
 
+@pytest.mark.slow
 def test_an_endpoint_that_is_away_is_said_so():
     ended = called("chain", "check", f"http://127.0.0.1:{reserved_port()}")
     assert (ended.code, ended.err.count("\n")) == (6, 1)

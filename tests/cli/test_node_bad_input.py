@@ -89,6 +89,7 @@ def test_s1_a_key_that_everybody_knows_founds_nothing_on_a_real_chain(tmp_path: 
         assert not made.file.exists()
 
 
+@pytest.mark.slow
 def test_members_who_cannot_pay_are_named_and_waited_for(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -114,6 +115,7 @@ def test_no_federation_file(home: Path) -> None:
     _says(_up(home), 4, FOUNDED, "when the federation is founded")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "code", "words"),
     [
@@ -156,6 +158,7 @@ def test_a_federation_file_that_does_not_fit(
     _says(_up(home), code, *words)
 
 
+@pytest.mark.slow
 def test_another_contract_at_the_address(home: Path) -> None:
     with DevnetServer() as other:
         account = other.accounts[0]
@@ -223,6 +226,7 @@ def test_a_second_process_for_the_same_node(founded: Federation, home: Path, tmp
         assert first.end() == 130
 
 
+@pytest.mark.slow
 def test_no_such_data(home: Path) -> None:
     startup = remembered(home)
     assert startup is not None

@@ -85,6 +85,7 @@ def test_a_workspace_with_a_chain_its_bundle_and_its_server_give_the_same(
     assert run(["audit", "report", "--dir", str(home), "-o", str(tmp_path / "report.pdf")]) == 0
 
 
+@pytest.mark.slow
 def test_a_release_has_rounded_counts_in_text_json_and_files(results, node, tmp_path):
     home = node(finished_walk())
     assert "not for publication" not in results("--release", "--dir", home)[1]

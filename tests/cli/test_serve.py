@@ -79,6 +79,7 @@ def test_the_bundle_can_be_downloaded_and_verified(
     assert verify_bundle(tmp_path / "bundle.zip").passed
 
 
+@pytest.mark.slow
 def test_a_report_that_the_page_offers_comes_with_the_archive_that_it_is_about(
     demonstration: Demonstration, client: httpx.Client
 ) -> None:
@@ -144,6 +145,7 @@ def test_a_nodes_page_writes_its_port_though_it_is_the_usual_one(
         assert kept.read_text() == str(serve.PORT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kept", ["", "0"])
 def test_a_nodes_page_keeps_its_address_where_another_program_has_the_usual_port(
     demonstration: Demonstration,
@@ -161,6 +163,7 @@ def test_a_nodes_page_keeps_its_address_where_another_program_has_the_usual_port
     assert first["url"] == second["url"]
 
 
+@pytest.mark.slow
 def test_a_page_that_nobody_opens_starts_no_server(
     demonstration: Demonstration, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -17,6 +17,7 @@ from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
 pytestmark = pytest.mark.integration
 
 
+@pytest.mark.slow
 def test_a_chain_is_found_where_it_runs_then_on_disk_and_else_the_remedy_is_named(tmp_path: Path) -> None:
     founder, partner = tmp_path / "founder", tmp_path / "partner"
     with own_chain(founder) as url, federation(url, tmp_path) as made:

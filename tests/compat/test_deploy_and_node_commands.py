@@ -141,6 +141,7 @@ def test_a_node_with_bad_flags(founded: Members, options: tuple[str, ...], code:
     assert not Path("ledgerfed-node").exists()
 
 
+@pytest.mark.ci
 def test_a_node_without_a_members_key_or_a_chain(founded: Members) -> None:
     says(node(founded, **STRANGER), 4, "is no member of the federation")
     says(node(founded, LEDGERFED_OTHER="1"), 2, "no key to sign with", "--keystore")

@@ -389,6 +389,7 @@ def test_nobody_is_removed_twice_in_an_epoch(play_alone):
 # near-misses
 
 
+@pytest.mark.ci
 def test_two_statements_must_contradict_each_other_in_one_place(play_alone):
     play = play_alone()
     play.seal()

@@ -85,6 +85,7 @@ def test_a_gain_that_stands_out_among_few_may_be_chance_among_many():
     assert (gain.shown(), gain.shown(among=20)) == (1, 0)
 
 
+@pytest.mark.slow
 def test_equally_good_risks_differ_in_one_case_of_twenty_although_a_patient_s_cases_are_alike():
     rng, units, shown = np.random.default_rng(3), np.repeat(np.arange(40), 5), []
     for _ in range(CASES):

@@ -51,6 +51,7 @@ def test_a_chain_that_accepts_a_call_and_never_answers_is_waited_for_once():
     assert pauses == []
 
 
+@pytest.mark.ci
 def test_connecting_to_nowhere_names_the_url():
     url = f"http://127.0.0.1:{reserved_port()}"
     with pytest.raises(ChainUnreachableError, match=url) as caught:

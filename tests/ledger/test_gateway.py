@@ -146,6 +146,7 @@ def test_events_come_in_chain_order_whatever_the_order_of_the_logs(scene):
         decode_events([logs[0] | {"topics": ["0x" + "11" * 32]}], timestamps, {})
 
 
+@pytest.mark.ci
 def test_an_unknown_block_is_not_found(scene):
     gateway = scene.gateway()
     with pytest.raises(NotFoundError, match="no block 1000000"):

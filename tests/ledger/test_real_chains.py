@@ -76,6 +76,7 @@ def test_a_deployment_that_never_arrived_is_sent_again(url, new_federation, tmp_
     assert new_federation(kept=kept).transaction.gas_used > 0
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("hidden", [INDEXING, {"result": None}], ids=["indexing", "lagging"])
 def test_a_mined_transaction_whose_receipt_comes_late_is_not_taken_for_superseded(url, new_scene, hidden):
     scene, asked, late = new_scene(url), count(), 10 if hidden is INDEXING else 2

@@ -163,6 +163,7 @@ class Mempool:
         return forward()
 
 
+@pytest.mark.ci
 def test_what_comes_too_late_is_cancelled_and_blocks_no_other_transaction_of_its_sender(dear) -> None:
     gateway = dear.gateway()
     gateway.wait_for_block(gateway.state().end + windows_of(gateway).commit // 2)
@@ -215,6 +216,7 @@ def test_a_forced_leaf_that_waits_is_still_meant_when_another_was_forced(dear) -
     assert [event.leaf for event in found if isinstance(event, Forced)] == [OTHER_ROOT, ROOT]
 
 
+@pytest.mark.ci
 def test_a_proof_that_waits_is_still_meant_when_the_transcript_has_moved(dear) -> None:
     first, second = dear.nodes[:2]
     pool = Mempool(floor=10**15)

@@ -55,6 +55,7 @@ def execute(path, statement):
         database.execute(statement)
 
 
+@pytest.mark.ci
 def test_no_command_touches_a_later_directory(clinics):
     (clinics / "north" / MARKER).write_text(f"{LATER}\nand a line that is new\n")
     (clinics / "north").chmod(0o755)

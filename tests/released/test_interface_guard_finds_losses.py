@@ -100,6 +100,7 @@ def test_another_exit_code_is_a_loss(monkeypatch):
     assert lost == {"exit NotFoundError": "it is 2 now"}
 
 
+@pytest.mark.ci
 def test_a_removed_field_and_a_removed_page_are_losses():
     app, released = bare_app(), part("field GET /v1/federations $.items[].contract", "route GET /metrics")
     assert losses(released, route_facts(app)) == {}

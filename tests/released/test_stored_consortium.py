@@ -56,6 +56,7 @@ def test_each_studys_journal_is_kept(tmp_path, port):
             assert signed(tmp_path / name / "studies" / study) == said
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("study", STARTED)
 def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_path, port, study):
     bundle, again = tmp_path / f"{study}.zip", tmp_path / "again.zip"

@@ -28,6 +28,7 @@ STORED = [(r, name[:-4]) for r in WITH_HISTORIES for name in sorted(histories(r)
 PLACES = 13
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize(("release", "name"), STORED)
 def test_a_stored_history_verifies_with_the_rounds_that_its_release_reported(release, name, tmp_path):
     report = verify_bundle(history_file(release, name, tmp_path))
@@ -78,6 +79,7 @@ def bundle(request, tmp_path):
     return path
 
 
+@pytest.mark.ci
 def test_the_demonstrations_bundle_verifies_without_a_flag(bundle):
     ended = called("audit", "verify", str(bundle), "--json")
     assert (ended.code, len(ended.document["rounds"])) == (0, 3)

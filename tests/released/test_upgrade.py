@@ -93,6 +93,7 @@ def all_but(digest):
     ]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("U1")
 def test_a_member_refuses_a_successor_with_other_reputations(url, monkeypatch):
     honest, check = moving.succession, moving.require_link
@@ -113,6 +114,7 @@ def test_a_member_refuses_a_successor_with_other_reputations(url, monkeypatch):
     assert read_federation_file(Path("node-1/founded.json")).config.predecessor is None
 
 
+@pytest.mark.ci
 def test_a_move_that_fails_leaves_everything_as_it_was(url, monkeypatch):
     def away(*_, **__):
         raise ChainAwayError("the chain is away")

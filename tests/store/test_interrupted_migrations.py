@@ -90,6 +90,7 @@ def require_rows(database):
         assert all(any(row.items() <= kept.items() for kept in found[name]["rows"]) for row in rows)
 
 
+@pytest.mark.ci
 def test_a_failure_in_mid_migration_leaves_the_database_as_it_was(released):
     before = everything(released)
     for failing in ("DROP TABLE members", LAST_STEP):

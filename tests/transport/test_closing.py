@@ -119,6 +119,7 @@ class Poisoned:
         raise PanicException("PoisonError")
 
 
+@pytest.mark.ci
 def test_a_poisoned_session_is_replaced_without_waiting_for_silence(
     new_town,  # noqa: F811
     monkeypatch: pytest.MonkeyPatch,

@@ -76,6 +76,7 @@ def test_a_large_message_crosses_a_slow_link_while_requests_time_out(sending, re
     assert (slow.lost, other.lost) == (0, 0)
 
 
+@pytest.mark.ci
 def test_a_neighbour_that_hangs_up_during_a_large_message_costs_no_other_link(sending):
     """It stops sending, which ends the link, and takes nothing more."""
     sending.line.rest = PATIENCE

@@ -23,6 +23,7 @@ FEDERATION = Federation(31337, bytes([7]) * 20)
 KEYS = [demo_key(3, index) for index in range(3)]
 
 
+@pytest.mark.ci
 def test_members_without_passes_meet_over_mutual_tls() -> None:
     peers = [Peer(key.address, f"tls://127.0.0.1:{reserved_port()}") for key in KEYS]
     with ExitStack() as stack:

@@ -39,6 +39,7 @@ def link(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
         yield line
 
 
+@pytest.mark.ci
 def test_a_burst_of_large_messages_crosses_a_slow_link(link: SimpleNamespace) -> None:
     link.rest, size = 0.01, 2_000_000  # 13 Mbit/s: each message takes more than twice STUCK_SECONDS
     for _ in range(3):
@@ -94,6 +95,7 @@ def star(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
         yield made
 
 
+@pytest.mark.ci
 def test_a_pause_ends_no_link_while_only_shards_wait(star: SimpleNamespace) -> None:
     for _ in range(5):
         time.sleep(wire.STUCK_SECONDS)
@@ -104,6 +106,7 @@ def test_a_pause_ends_no_link_while_only_shards_wait(star: SimpleNamespace) -> N
     assert star.far.identity in star.hub.neighbours()
 
 
+@pytest.mark.ci
 @pytest.mark.threat("B4")
 @pytest.mark.parametrize("sender", ["hub", "other"])
 def test_a_neighbour_that_takes_no_shards_holds_up_no_messages(star: SimpleNamespace, sender: str) -> None:

@@ -196,6 +196,7 @@ def test_many_threads_publish_and_nothing_is_lost(new_town) -> None:
     assert {m.data for m in heard(receiver, 100)} == {b"%d" % n for n in range(100)}
 
 
+@pytest.mark.ci
 def test_a_newcomer_that_knows_one_address_finds_the_others(new_town) -> None:
     town = new_town(4)
     town.start_all()
@@ -482,6 +483,7 @@ def test_a_node_that_never_answers_is_waited_for_once_and_not_for_long(
     assert held
 
 
+@pytest.mark.ci
 def test_a_slow_member_has_longer_to_answer_each_time(new_town, monkeypatch: pytest.MonkeyPatch) -> None:
     asker, slow = new_town(2).start_all()
     monkeypatch.setattr(peer_tracker, "QUICK_SECONDS", 0.1)
@@ -650,6 +652,7 @@ def test_a_relay_that_passes_nothing_on_connects_again(
         relay.close()
 
 
+@pytest.mark.ci
 def test_the_more_members_there_are_the_less_often_they_ask_each_other(
     new_town, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -46,6 +46,7 @@ def shown(name, **changes):
     return shown_table(found.analysis, table, finished_walk(**FLAGS).config.plan, dict(enumerate(NAMES)))
 
 
+@pytest.mark.ci
 def test_table_one_has_the_pooled_counts_and_moments_and_names_merged_levels():
     found, rows = shown("table1"), trial()
     cells = {(row["column"], row["level"], row["group"]): row for row in found.records()}

@@ -94,6 +94,7 @@ def require_open_to_doubt(shown, rule):
                 assert min(left) < rule.min_cell - 1 or rule.min_cell == 1
 
 
+@pytest.mark.ci
 @pytest.mark.threat("T6")
 @given(seed=st.integers(0, 2**32), limits=RULES)
 def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subtraction(seed, limits):

@@ -130,6 +130,7 @@ def test_nobody_is_scored_or_fitted_on_the_test_window(scenario: DemoScenario) -
         assert windows.test.stop <= len(panel)
 
 
+@pytest.mark.slow
 def test_another_patient_in_the_ward_is_no_drift() -> None:
     health = find_scenario("health")
     for outcome in dry_rounds(demo_config(NODES, health), *trained("health"), {}, 2):
@@ -148,6 +149,7 @@ def test_an_unknown_scenario_names_the_known_ones() -> None:
         find_scenario("moon")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @in_every_scenario
 def test_equal_inputs_give_equal_models(scenario: DemoScenario) -> None:

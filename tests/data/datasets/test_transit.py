@@ -55,6 +55,7 @@ def test_the_shipped_file_is_the_one_that_was_derived() -> None:
     assert hashlib.sha256(FILE.read_bytes()).hexdigest() == pinned
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_loading_needs_no_pandas() -> None:
     script = (

@@ -226,6 +226,7 @@ def test_a_block_page_that_55f9e6c_kept_is_healed(hub, table, versions, machine,
     assert f"{name} was damaged" in caplog.text
 
 
+@pytest.mark.slow
 def test_a_mirror_on_loopback_takes_no_proxy_and_the_programs_client_stays(hub, table, monkeypatch) -> None:
     before = type(huggingface_hub.get_session()._transport)
     with monkeypatch.context() as proxied:
@@ -241,6 +242,7 @@ def test_the_released_download_leaves_the_file_at_its_path(hub, versions, tmp_pa
     assert (tmp_path / "new/file.part").read_bytes() == versions[0][WEIGHTS]
 
 
+@pytest.mark.slow
 def test_huggingface_hub_is_imported_only_for_a_download() -> None:
     program = "import sys, ledgerfed.data.modalities.images; sys.exit('huggingface_hub' in sys.modules)"
     assert finished([sys.executable, "-c", program]).returncode == 0

@@ -79,6 +79,7 @@ def test_rows_of_weight_one_are_plain_information() -> None:
         assert weighted.n == plain.n
 
 
+@pytest.mark.slow
 def test_the_noise_of_forgotten_rows_is_estimated_without_bias() -> None:
     rng = np.random.default_rng(1)
     X = rng.normal(size=(60, 4))

@@ -273,6 +273,7 @@ def test_where_thousands_are_separated_is_not_guessed_from_dates_with_the_day_fi
         read_table(str(written(tmp_path / "a.csv", rows))).values("riders", Kind.NUMBER)
 
 
+@pytest.mark.slow
 def test_a_line_that_is_still_being_written_is_no_row(tmp_path):
     path = written(tmp_path / "a.csv", daily_rows())
     whole = path.read_text()

@@ -222,6 +222,7 @@ def test_a_policy_can_demand_a_stricter_release(sites, table):
     assert sites.approve("north", "table", table).stance_of(sites.address("north")) is Stance.APPROVE
 
 
+@pytest.mark.ci
 @pytest.mark.threat("Y1")
 def test_a_site_that_has_relied_on_min_cell_accepts_its_new_meaning_before_it_answers(sites, table):
     table_one(sites, "table", table)

@@ -173,6 +173,7 @@ def test_a_node_that_starts_again_at_once_learns_what_its_peers_have_yet_to_read
     assert world.reasons(2) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 @pytest.mark.threat("K9", "R1")
 def test_a_relayer_without_an_update_that_lost_its_directory_breaks_no_receipt(new_world: Callable) -> None:
     """It has signed nothing but receipts, and one of those whom it gave them is away when it seals."""

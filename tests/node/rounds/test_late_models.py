@@ -94,6 +94,7 @@ def test_a_node_to_which_nobody_shows_anything_of_a_round_still_trains_on_the_mo
         assert staleness(world, number) == [0, 0, 0, late]
 
 
+@pytest.mark.ci
 def test_a_crash_between_draft_and_commitment_leaves_the_base_as_it_was_drafted(new_world) -> None:
     """The newest model arrives while the node is down; it signs what it has drafted, and nothing else."""
     network = Silence()

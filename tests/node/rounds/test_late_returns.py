@@ -65,6 +65,7 @@ def test_a_validator_that_comes_back_late_finds_the_sealed_set_without_the_membe
     assert world.reasons(1) == expected
 
 
+@pytest.mark.ci
 @pytest.mark.threat("V3")
 def test_one_validator_may_hide_its_scores_even_if_all_have_waited_for_others_until_late(new_world) -> None:
     """They give up on the last update at the same time, and then the relayer waits for the scores of all."""

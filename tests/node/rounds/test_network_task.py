@@ -142,6 +142,7 @@ def test_shards_are_secret_until_the_reveal_survive_a_restart_and_travel_once(ne
     assert [number for number, _ in sites.said(3, "loss")] == [1]
 
 
+@pytest.mark.ci
 def test_a_member_that_withholds_one_shard_loses_its_update_and_the_others_nothing(new_world) -> None:
     sites = Sites(new_world)
     world = sites.world

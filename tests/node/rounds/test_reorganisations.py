@@ -116,6 +116,7 @@ def test_what_a_fork_took_back_is_forgotten_and_done_again(
     assert canonical[0]["block_hash"] != taken["block_hash"]
 
 
+@pytest.mark.ci
 def test_a_reorganisation_of_anvils_own_is_followed(
     new_world: Callable, show: Callable[..., Shown], anvil: str
 ) -> None:

@@ -152,6 +152,7 @@ def test_nodes_that_all_start_late_in_a_window_hear_each_other_before_they_score
     assert world.reasons(1) == ["admitted"] * 4
 
 
+@pytest.mark.ci
 def test_a_node_that_starts_among_others_is_told_again_what_they_have_said(new_world: Callable) -> None:
     """They repeat themselves after ever longer pauses, which would be too late for it."""
     world = new_world(config={"windows": replace(new_world().config.windows, score=40)})

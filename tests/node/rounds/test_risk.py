@@ -134,6 +134,7 @@ def test_rounds_go_on_until_a_late_joiner_has_its_full_weight_and_again_when_it_
     assert rest(sites)[-1].fit.cases == 480
 
 
+@pytest.mark.ci
 def test_a_fit_that_does_not_converge_in_time_is_left_and_members_are_told(sites, monkeypatch) -> None:
     monkeypatch.setattr(risk_rounds, "MOST_ROUNDS", 1)
     sites.start()

@@ -80,6 +80,7 @@ def with_parts(watched):
     return {message.sender for message in watched.network.said if message.topic == PART}
 
 
+@pytest.mark.ci
 @pytest.mark.threat("H3")
 def test_two_faulty_holders_that_sign_twice_get_no_parts_of_two_rosters(new_world, monkeypatch):
     watched = anchored_without_the_victim(new_world, monkeypatch)

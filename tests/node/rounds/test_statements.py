@@ -60,6 +60,7 @@ def test_statements_reach_every_member_and_the_report_and_cannot_be_changed(worl
         assert verify_bundle(bundle).failure.number == 8
 
 
+@pytest.mark.ci
 def test_a_member_that_binds_nonsense_harms_no_archive(world, tmp_path) -> None:
     world.statements[0] = json.dumps({"purpose": "none"}).encode()
     world.statements[1] = says(world, 2, "that of another member").to_bytes()

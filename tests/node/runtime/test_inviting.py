@@ -202,6 +202,7 @@ def test_a_members_name_gets_another_key_only_on_request(doors: dict[str, int]) 
         assert ask(anew, ASKING).state == ASKED
 
 
+@pytest.mark.slow
 def test_another_door_answers_for_an_absent_inviter_while_the_invitation_stands(
     doors: dict[str, int],
 ) -> None:

@@ -111,6 +111,7 @@ def test_an_unlike_pair_trains_a_network_by_the_mean_and_never_stalls(rule):
     assert told_once(federation.notes, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*was rejected")
 def test_two_of_three_train_a_network_against_a_sign_flipper():
     def reached(*third):

@@ -161,6 +161,7 @@ def test_a_command_warns_of_no_released_spelling(tmp_path):
     assert not [one for one in warned if one.category is FutureWarning]
 
 
+@pytest.mark.slow
 def test_forecast_errors_come_in_the_long_form_of_risks_with_the_fields_names():
     fed = forecast()
     wide, long = (

@@ -119,6 +119,7 @@ def test_both_engines_hold_the_same_rows(tmp_path, postgres_url: str) -> None:
     assert found[0] == found[1]
 
 
+@pytest.mark.ci
 @pytest.mark.threat("C1")
 @pytest.mark.parametrize(("depth", "events"), [(1, 0), (2, 1), (6, 2), (9, 3)])
 def test_a_fork_is_followed_and_what_it_took_back_is_kept(

@@ -231,6 +231,7 @@ def test_the_first_holiday_at_a_weekend_takes_the_same_share_as_those_on_mondays
     assert forecast(noisy(truth)[:133], DAY, 7, marks * 1.0)[0][-1] == pytest.approx(18, rel=0.3)
 
 
+@pytest.mark.slow
 def test_the_night_of_a_holiday_loses_less_than_its_noon():
     marks = np.isin(np.arange(24 * 38) // 24, [14, 25, 37])
     truth = pattern(HOUR, len(marks)) * np.where(marks, 0.3, 1)

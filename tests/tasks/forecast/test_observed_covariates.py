@@ -193,6 +193,7 @@ def test_a_partner_with_a_misspelt_modality_hears_so_before_it_asks_to_join(
         lf.join(invitation, "south.csv", modalities={"plnat": "south-plant.csv"}, directory="south")
 
 
+@pytest.mark.slow
 def test_forecasts_follow_the_sensor_of_those_who_have_it(trained: SimpleNamespace) -> None:
     assert all(verdict.admitted for verdict in trained.manifest.verdicts)
     for newest in (-2.0, 2.0):
@@ -202,6 +203,7 @@ def test_forecasts_follow_the_sensor_of_those_who_have_it(trained: SimpleNamespa
     assert newest_forecasts(trained.folder / LACKS)["ledgerfed"].iloc[0] == pytest.approx(100, abs=5)
 
 
+@pytest.mark.slow
 def test_a_named_file_replaces_the_members_own_and_neither_is_written_over(
     trained: SimpleNamespace, tmp_path: Path
 ) -> None:

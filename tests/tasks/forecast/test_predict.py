@@ -143,6 +143,7 @@ def kept_after(days, directory, number, manifest=None):
     return found
 
 
+@pytest.mark.slow
 def test_kept_forecasts_are_held_against_the_truth_beside_the_own_model_and_the_naive_one(tmp_path):
     north, south = panels()
     found, _ = kept_after(150, tmp_path, 1)
@@ -178,6 +179,7 @@ def test_a_forecast_for_a_day_that_turned_out_closed_is_held_against_the_zero_in
     assert met["ledgerfed"][sunday] == pytest.approx(found[0].mean[sunday], rel=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [1, 2])
 def test_a_day_that_a_later_forecast_from_the_same_last_value_leaves_out_does_not_count(tmp_path, number):
     """Its owner has marked it as closed in the meantime."""

@@ -72,6 +72,7 @@ def test_a_member_forecasts_within_five_per_cent_of_its_true_family_fitted_by_it
     assert np.sqrt(squares["auto"] / squares[family]).max() < 1.05
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("truth", "chosen"), [("ma", "arima"), ("intermittent", "intermittent")])
 def test_the_heaviest_family_is_marked_and_makes_the_update(truth, chosen):
     panel = series(TRUE[truth](np.random.default_rng(1), 400))

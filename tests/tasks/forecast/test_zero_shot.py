@@ -49,6 +49,7 @@ def hub(tmp_path_factory, monkeypatch):
         yield hub
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_a_download_goes_on_where_its_connection_broke(hub, tmp_path, monkeypatch) -> None:
     file, seen = tmp_path / "model", []

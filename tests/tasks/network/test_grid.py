@@ -85,6 +85,7 @@ def test_a_resolution_is_a_positive_number(value):
         found(client)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
 def test_small_differences_are_named_and_the_remedy_works():
     coarse, fine = (run([kind(seed, 3e4) for seed in range(4)], 6) for kind in (Line, FineLine))

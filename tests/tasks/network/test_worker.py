@@ -154,6 +154,7 @@ def test_what_a_crashed_client_started_ends_too(folder):
         until(lambda: has_ended(int((folder / "client.log").read_text().split()[-1])))
 
 
+@pytest.mark.slow
 def test_a_client_that_hangs_is_killed_and_the_log_says_where(folder):
     with worker(folder, timeout=1) as client:
         pid = pid_of(client)
@@ -204,6 +205,7 @@ def test_a_client_that_cannot_be_loaded_is_one_line(folder, spec, more, words):
         client.start()
 
 
+@pytest.mark.slow
 def test_a_corrected_file_is_loaded_by_the_next_call(folder):
     (folder / "client.py").write_text("import a_library_of_mine")
     with worker(folder) as client:

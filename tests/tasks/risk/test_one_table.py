@@ -85,6 +85,7 @@ def test_survival_times_with_gaps_give_the_observed_risk_and_are_no_feature(tmp_
     np.testing.assert_array_equal(risks, found.predict(TRIAL[["SITE", *BASELINE]])["risk"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("time_col", "horizon", "more"), [("ds", "", ["TD"]), ("TD", 180, [])])
 def test_follow_up_columns_are_named_and_baseline_columns_are_not(time_col, horizon, more):
     _, notes = founded(TRIAL.drop(columns="SITE"), time_col, horizon)
@@ -188,6 +189,7 @@ def test_the_columns_of_the_outcomes_go_together_with_other_modalities():
     }
 
 
+@pytest.mark.slow
 def test_with_a_time_of_prediction_each_visit_has_its_own_attributes():
     visits = PLAIN.assign(id=np.arange(len(PLAIN)) // 2, day=np.arange(len(PLAIN)) % 2)
     found = lf.simulate_risk(visits, **ROLES, time_col="day")

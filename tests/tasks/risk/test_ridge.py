@@ -14,6 +14,7 @@ def test_a_penalty_that_is_far_too_large_falls_less_each_round_and_then_stays():
     assert fallen == pytest.approx([REACH / 2, REACH / 8, 0])
 
 
+@pytest.mark.slow
 def test_a_modality_of_noise_gets_a_larger_penalty_than_one_that_predicts():
     outcomes, tables = sites()
     noise = tables["labs"][["unique_id"]].assign(

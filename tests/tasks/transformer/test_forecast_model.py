@@ -35,6 +35,7 @@ def made(model: Shared, panel: Panel = PANEL, steps: int = 7) -> Forecast:
     return forecast_all([panel], PLAN.basis, model, steps, (80,), None, added_models()).found[0]
 
 
+@pytest.mark.slow
 def test_a_good_network_takes_the_weight_and_narrows_the_interval() -> None:
     found, alone = made(repeating()), made(UNTRAINED)
     assert weight_of("transformer", [found]) > 0.9
@@ -65,6 +66,7 @@ def test_with_too_few_held_out_rows_it_gets_no_weight_and_a_note() -> None:
     assert "too few held-out rows" in found.notes[-1]
 
 
+@pytest.mark.slow
 def test_beyond_its_horizon_the_own_models_forecast() -> None:
     found = made(repeating(), steps=14)
     np.testing.assert_array_equal(found.mean[7:], found.alone[7:])
@@ -90,6 +92,7 @@ def exported(tmp_path: Path) -> Path:
     return file
 
 
+@pytest.mark.slow
 def test_exported_weights_are_a_members_own_model_that_earns_its_weight(
     exported: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -113,6 +113,7 @@ def test_a_removed_member_or_revoked_invitation_loses_an_open_connection(port, m
         until(is_refused, seconds=20)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("G1")
 @pytest.mark.parametrize("is_beside", [False, True])
 def test_the_embedded_chain_takes_no_forwarded_caller_for_a_local_one(tmp_path, is_beside):

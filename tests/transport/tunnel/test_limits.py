@@ -52,6 +52,7 @@ def secured(connection):
     return member(3).key.client_context().wrap_socket(connection)
 
 
+@pytest.mark.ci
 @pytest.mark.threat("G4")
 def test_a_handshake_has_a_time_limit_and_an_admitted_connection_has_none(port, silent, monkeypatch):
     async def outlives_its_deadline():

@@ -43,6 +43,7 @@ def test_the_registered_families_are_found_by_name() -> None:
         load_family("lstm")
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_only_the_family_that_extends_statsmodels_imports_it() -> None:
     lighter = sorted(set(NAMES) - {"dynamic_regression"})

@@ -124,6 +124,7 @@ def explaining(n: int, drift: float, seed: int = 3) -> tuple[np.ndarray, np.ndar
     return walk(n, 0.2, seed) + (b * lagged).sum(axis=1), x
 
 
+@pytest.mark.slow
 def test_coefficients_that_stay_are_recovered() -> None:
     y, x = explaining(200, 0.0)
     panel = explained(y, x)

@@ -43,6 +43,7 @@ def test_windows_are_the_newest_rows_with_their_own_times(calendar):
     assert max(worth.errors.values()) < 8
 
 
+@pytest.mark.slow
 def test_the_summary_of_monthly_series_counts_months():
     fed = lf.simulate(table(*CALENDARS["month ends"][:2], "abcd"), 3)
     assert fed.summary()[0].startswith("at a horizon of 3 months, ")

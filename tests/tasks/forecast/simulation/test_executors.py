@@ -94,6 +94,7 @@ def test_what_is_no_executor_is_named():
         lf.simulate(TABLE, 2, executor=4)
 
 
+@pytest.mark.slow
 def test_a_series_that_fails_in_an_unforeseen_way_does_not_stop_the_others(monkeypatch):
     forecast = predict.forecast
     monkeypatch.setattr(

@@ -88,6 +88,7 @@ def test_a_member_with_two_key_columns_is_named_by_a_tuple():
     )
 
 
+@pytest.mark.slow
 def test_a_named_family_that_does_not_fit_gives_way_to_the_selected_one_with_a_note(monkeypatch):
     df = daily(90, FOUR)
     selected = lf.simulate(df, 2, rounds=1)
@@ -117,6 +118,7 @@ def test_three_members_and_a_young_fourth_agree_on_a_chain_as_in_memory(tmp_path
     assert real.model == lf.simulate(young_fourth(), **options).model
 
 
+@pytest.mark.slow
 def test_models_has_a_row_for_each_series_and_model_with_weights_that_sum_to_one():
     found = lf.simulate(daily(90, FOUR), 2, rounds=1, family={FOUR[0]: "theta", FOUR[1]: "ar"}).models()
     assert [*found] == ["unique_id", *COLUMNS]

@@ -65,6 +65,7 @@ def test_a_failed_test_names_its_cause_and_stops_no_other(monkeypatch):
     assert "too few rows" not in repr(fed)
 
 
+@pytest.mark.slow
 def test_a_member_s_own_model_is_part_of_the_forecast_that_is_compared(tmp_path, monkeypatch):
     table = daily(60, NAMES[:1])
     plain = lf.simulate(table, h=7).compare()

@@ -19,6 +19,7 @@ def attacked():
     return lf.simulate(daily(200), h=7, byzantine={"west": "sign flip"})
 
 
+@pytest.mark.slow
 def test_every_member_gets_the_rows_that_come_next_with_nested_bands(attacked):
     forecast = attacked.forecast(level=[95, 80])
     assert list(forecast.columns) == [

@@ -51,6 +51,7 @@ def test_a_newcomer_is_forecast_and_stops_no_comparison_of_the_others(known: int
     assert "too few rows to compare: m5" in fed.summary()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [16, 20])
 def test_series_too_short_for_a_comparison_are_forecast_all_the_same(rows):
     short = daily(rows, NAMES)

@@ -71,6 +71,7 @@ def test_a_failing_client_costs_only_its_member_the_round(fit, said, steps):
     assert fed.model_hash == alone.model_hash
 
 
+@pytest.mark.slow
 def test_a_hanging_client_sits_out_after_the_time_limit():
     released = threading.Event()
     try:

@@ -10,6 +10,7 @@ import ledgerfed as lf
 from ledgerfed.errors import NotFoundError
 
 
+@pytest.mark.slow
 def test_a_round_is_answered_by_its_own_model_or_refused():
     made = [tables(site) for site in range(4)]
     outcomes = pd.concat(one["outcomes"].assign(member=f"m{k}") for k, one in enumerate(made))

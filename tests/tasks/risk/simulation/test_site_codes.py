@@ -34,6 +34,7 @@ def clean():
     return fitted(TRIAL)
 
 
+@pytest.mark.slow
 def test_a_site_with_other_codes_is_named(clean):
     male, arm = sorted(coded(fitted(OTHER)), reverse=True)
     assert "'arm' has other codes at 'B' than" in arm

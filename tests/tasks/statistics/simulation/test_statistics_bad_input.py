@@ -105,6 +105,7 @@ def test_rows_that_give_no_result_get_one_line(call, why, detail):
     assert detail in line
 
 
+@pytest.mark.slow
 def test_a_site_that_lacks_a_level_or_has_no_events_counts_like_any_other():
     is_third = ROWS.hospital == "hospital 03"
     rows = ROWS.assign(stage=ROWS.stage.where(ROWS.hospital != "hospital 01", 1), dead=ROWS.dead * ~is_third)
