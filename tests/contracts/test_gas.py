@@ -6,6 +6,7 @@ import gas
 import pytest
 from deployed_ledger import deploy
 from gas_scenarios import COMMITTEES, Figure, in_second_round, measure, round_gas
+from local_evm import LocalEvm
 
 FIGURES = [
     Figure("seal", 1_000),
@@ -36,14 +37,20 @@ def test_the_table_names_every_goal_and_every_quorum(figures):
     assert all(goals[f"round q={quorum} n=1000-10"] == 100 for quorum in COMMITTEES)
 
 
-def test_every_chain_charges_the_gas_of_the_snapshot(evm):
-    table = gas.read_snapshot()
+def charged(evm, monkeypatch):
+    """Return the gas of a round's calls, and the same as if no byte of their calldata were zero."""
     ledger = in_second_round(deploy(evm, nodes=10, depth=10, min_updates=1))
-    charged = round_gas(ledger, 10)
-    assert charged["seal"] == table["seal q=3"]
-    assert charged["scores"] == table["scores q=3"]
-    # Signatures differ with the address of the contract, and a zero byte of calldata costs 12 gas less.
-    assert abs(charged["certify"] - table["certify q=3"]) <= 10 * 12
+    sent, transact = [], evm.transact
+    monkeypatch.setattr(evm, "transact", lambda *call: sent.append(call[-1]) or transact(*call))
+    used = round_gas(ledger, 10)
+    return used, [cost + 12 * data.count(0) for cost, data in zip(used.values(), sent, strict=True)]
+
+
+def test_every_chain_charges_the_gas_of_the_snapshot(evm, monkeypatch):
+    """Roots and signatures differ with the contract's address, and a zero byte costs 12 gas less."""
+    table, (used, without_discount) = gas.read_snapshot(), charged(LocalEvm(), monkeypatch)
+    assert used == {name: table[f"{name} q=3"] for name in used}
+    assert charged(evm, monkeypatch)[1] == without_discount
 
 
 def test_what_is_as_before_or_a_little_more_is_fine():
