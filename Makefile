@@ -58,13 +58,8 @@ check: lint
 test:
 	$(MAKE) --jobs 2 test-installed lint MYPY="nice $(MYPY) --num-workers 0"
 
-test-installed: $(VENV)/compiled $(CLIENTS)
+test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)
-
-# One process compiles what the tests import, or else each worker would. The suite reports what fails here.
-$(VENV)/compiled: $(VENV)/installed-test
-	-$(BIN)/pytest --collect-only > /dev/null 2>&1
-	@touch $@
 
 # pytest ends with 5 if the files have only slow tests.
 test-changed: lint $(CLIENTS)
