@@ -79,6 +79,8 @@ def results(
     else:
         _require_unset({"--dir": directory}, f"and --bundle {bundle} are two sources; give one of them")
         found, verdict = _of_bundle(bundle, genesis, names, release=release)
+    if not found.tables:
+        raise NotFoundError(f"there are no results yet. {' '.join(found.notes).removesuffix('.')}")
     document, lines, tables = found.document(), [*found.lines()], found.by_stem()
     if name is not None:
         stem, table = found.named(name)

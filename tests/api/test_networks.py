@@ -30,7 +30,7 @@ QUERIES = {"inclusion": "?round=1&node=0", "exclusion": "?round=1&node=6", "repu
 NOT_HERE = {
     **dict.fromkeys(("coefficients", "validation", "modalities", "convergence"), "trains a network"),
     **dict.fromkeys(("forecasts", "risks"), "certified weights"),
-    **dict.fromkeys(("results", "table1", "table1.csv"), "no plan"),
+    **dict.fromkeys(("table1", "table1.csv"), "no table"),
     "sums": "open",
     "report.html": "follows the chain",
 }

@@ -209,7 +209,7 @@ def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
         if operations["get"]["tags"] != ["dashboard"]:
             assert (path in text) == (
-                operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"], ["results"], ["studies"])
+                operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"], ["studies"])
             )
     assert re.search(r"verdict : \w[^(]+\(admitted, rejected, missing, not-drawn, absent, refused\)", text)
 

@@ -130,7 +130,8 @@ def test_a_bundle_of_another_federation_gives_no_tables_and_one_without_rounds_s
     code, out, error = results("--bundle", bundle, "--genesis", "0x" + "11" * 32, "--csv", tmp_path / "t")
     assert (code, out, "REJECTED at step 5" in error, (tmp_path / "t").exists()) == (3, "", True, False)
     write_bundle(Walk(make_config()).history(), bundle)
-    assert results("--bundle", bundle)[1].splitlines()[1:] == ["No round is certified yet."]
+    code, _, error = results("--bundle", bundle)
+    assert (code, "no results yet. No round is certified yet" in error) == (4, True)
     code, _, error = results("--bundle", bundle, "--release")
     assert (code, "the task 'forecast' has no rule for a release" in error) == (2, True)
 

@@ -46,7 +46,8 @@ def resources(
             if tag == own:
                 groups[tag]["resources"].append(resource)
             elif tag == "results":
-                groups[tag]["resources"].append(resource | {"example": None})
+                link = None if "{result_id}" in path else resource["link"]  # its example names an analysis
+                groups[tag]["resources"].append(resource | {"example": None, "link": link})
             elif tag not in ("risk", "networks"):
                 groups[tag]["resources"].append(
                     resource | {"example": None} if own or of_plug_in else resource

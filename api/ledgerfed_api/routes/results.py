@@ -30,7 +30,7 @@ def list_results(desk: DeskOf, federation: FederationId, asked: WholeAsked, requ
     """The newest certified tables; of a plan also how far it is, the members' sizes, and who is awaited.
 
     Statistics are exact for the member and for a key for exact totals, and released for any other key. On the
-    member's machine, a request without a key also gets what only the member knows, such as its forecasts.
+    member's machine, a request without a key also gets the tables that only the member knows.
     """
     with desk.look(federation) as view:
         found, results, study = results_of(view, request)
