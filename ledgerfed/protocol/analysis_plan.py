@@ -4,7 +4,8 @@ Rules:
 - ranges and times are integers in millionths; a document writes them as decimal texts, since the range of a
   square or a product soon passes 2^53;
 - every column that an analysis names is in the codebook; `by` has levels, and a time has a range;
-- verifiers never parse a formula: they read its `terms` and `guards`.
+- verifiers never parse a formula, a filter or an expression: they read a model's `terms` and `guards`;
+- a plan with flags has none of the keys that a document leaves out by default.
 
 Internal: it may change in any release.
 """
@@ -14,14 +15,16 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import pairwise
+from math import prod
 from typing import Annotated, Any, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import rows
-from ledgerfed.protocol.document import Document, Record, unset, without_unset
+from ledgerfed.protocol.document import Document, Record, Sparse
+from ledgerfed.protocol.fit_methods import COMMON, FIXED, NONROBUST, RANDOM, Methods
 
 MILLION: Final = 1_000_000
 LARGEST: Final = 10**36
@@ -30,7 +33,11 @@ MAX_ANALYSES: Final = 16
 MAX_TERMS: Final = 40
 MAX_GROUPS: Final = 8
 MAX_LEVELS: Final = 32
-MAX_TIME_BINS: Final = 64
+TIME_BINS: Final = 64
+MAX_TIMES: Final = 64
+"""So many asked times can join the default edges of curves."""
+MAX_FILTERS: Final = 16
+MIN_SITES: Final = 4
 HISTOGRAM_BINS: Final = 32
 MAX_MIN_CELL: Final = 100
 ROUND_TO: Final = 5
@@ -44,22 +51,30 @@ FAMILIES: Final = (GAUSSIAN, BINOMIAL, POISSON, COX)
 INTERCEPT: Final = "Intercept"
 _INTEGER: Final = re.compile("0|-?[1-9][0-9]{0,36}")
 _SPAN_BITS: Final = 26
+_PLAIN: Final = Methods()
+_TIMES: Final = ("edges", "times")
 
 Millionths = Annotated[int, -LARGEST, LARGEST]
 
 
 @dataclass(frozen=True, slots=True)
-class Variable(Record):
+class Variable(Sparse):
     """A column of the codebook: numeric with a range from `low` to `high`, or categorical with `levels`.
 
-    The histogram of a `skewed` column has narrow bins near `low`, where most of its values are.
+    The histogram of a `skewed` column has narrow bins near `low`, where most of its values are. A column with
+    an `expression` is derived from earlier ones. One that `is_date` holds days since 1970. Of a patient with
+    several rows, the value at the `visit` counts.
     """
 
+    ALWAYS: ClassVar = ("low", "high", "levels", "skewed")
     name: str
     low: Millionths | None = None
     high: Millionths | None = None
     levels: tuple[str, ...] = ()
     skewed: bool = False
+    expression: str | None = None
+    is_date: bool = False
+    visit: str | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -75,7 +90,7 @@ class Variable(Record):
 
     def document(self) -> Any:
         """Return the JSON object, with the range as texts."""
-        return Record.document(self) | {"low": _text(self.low), "high": _text(self.high)}
+        return Sparse.document(self) | {"low": _text(self.low), "high": _text(self.high)}
 
     @classmethod
     def from_document(cls, document: object) -> Variable:
@@ -135,12 +150,18 @@ class Term(Record):
 
 
 @dataclass(frozen=True, slots=True)
-class Describe(Record):
-    """A Table 1 of `columns`, for each level of `by` and for all."""
+class Describe(Sparse):
+    """A Table 1 of `columns`, for each level of `by` and for all, in the rows that pass the filters `subset`.
 
+    A column with both a range and levels is described as a number, unless it is among the `categorical`.
+    """
+
+    ALWAYS: ClassVar = ("by",)
     name: str
     columns: tuple[str, ...]
     by: str | None = None
+    categorical: tuple[str, ...] = ()
+    subset: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -155,31 +176,34 @@ class Describe(Record):
 
 
 @dataclass(frozen=True, slots=True)
-class Curves(Record):
-    """Kaplan-Meier curves for each level of `by`, on the bins (a, b] of `edges`; the first includes 0."""
+class Curves(Sparse):
+    """Kaplan-Meier curves for each level of `by`, on the bins (a, b] of `edges`; the first includes 0.
+
+    The asked `times` are among the edges.
+    """
 
     name: str
     time: str
     event: str
     by: str | None
     edges: tuple[Millionths, ...]
+    times: tuple[Millionths, ...] = ()
+    subset: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
-        if not 2 <= len(self.edges) <= MAX_TIME_BINS + 1:
-            bins = len(self.edges[1:])
-            raise InvalidValueError(f"{self.name!r} has {bins} time bins; give 1 to {MAX_TIME_BINS} times")
-        if self.edges[0] != 0 or any(start >= end for start, end in pairwise(self.edges)):
-            raise InvalidValueError(f"the times of {self.name!r} must start at 0 and ascend")
+        _require_edges(self.name, self.edges)
+        if not {*self.times} <= {*self.edges}:
+            raise InvalidValueError(f"the asked times of {self.name!r} must be among its edges")
 
     def document(self) -> Any:
-        """Return the JSON object, with the edges as texts."""
-        return Record.document(self) | {"edges": [*map(str, self.edges)]}
+        """Return the JSON object, with the times as texts."""
+        return _with_texts(Sparse.document(self))
 
     @classmethod
     def from_document(cls, document: object) -> Curves:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, {"edges": lambda texts: tuple(map(_integer, rows("edges", texts)))})
+        return cls.completed(document, dict.fromkeys(_TIMES, _integers))
 
     @property
     def kind(self) -> str:
@@ -188,11 +212,12 @@ class Curves(Record):
 
 
 @dataclass(frozen=True, slots=True)
-class Regression(Record):
+class Regression(Sparse):
     """A generalised linear model, whose first term is the intercept, or a Cox model of the time `outcome`.
 
     `guards` name the sets of rows that must not be empty, and `cross_table` the further cells that a model of
-    categories alone gives away. None may be small in a model that is released.
+    categories alone gives away. None may be small in a model that is released. With a `propensity` model of a
+    treatment, rows are weighted by it. `edges` are those of the life table that some Cox models need.
     """
 
     name: str
@@ -203,6 +228,12 @@ class Regression(Record):
     terms: tuple[Term, ...]
     guards: tuple[str, ...]
     cross_table: tuple[str, ...] = ()
+    subset: tuple[str, ...] = ()
+    methods: Methods = _PLAIN
+    offset: Term | None = None
+    weights: Term | None = None
+    propensity: Regression | None = None
+    edges: tuple[Millionths, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -215,33 +246,58 @@ class Regression(Record):
         _require_distinct(f"the terms of {self.name!r}", [term.name for term in self.terms])
         if self.has_intercept and not (self.terms[0].name == INTERCEPT and self.terms[0].is_indicator):
             raise InvalidValueError(f"the first term of {self.name!r} must be the indicator {INTERCEPT}")
-        if self.has_intercept != (self.event is None):
+        if (self.family == COX) == (self.event is None):
             raise InvalidValueError(f"a Cox model has an event column, and no other has; see {self.name!r}")
         if self.family == POISSON and self.outcome.ceiling > MAX_COUNT:
             raise InvalidValueError(
                 f"the range of {self.outcome.name!r} ends at {self.outcome.ceiling}; "
                 f"a Poisson outcome must end at {MAX_COUNT} or below"
             )
+        self._require_methods()
+
+    def _require_methods(self) -> None:
+        methods, treatment = self.methods, self.propensity
+        if methods.needs_life_table or self.edges:
+            _require_edges(self.name, self.edges)
+        is_of_cox = methods.needs_life_table or methods.ph_test or methods.strata or methods.entry
+        if (self.family == COX and methods.site_effects) or (self.family != COX and is_of_cox):
+            raise InvalidValueError(f"{self.name!r} has a method that no {self.family} model has")
+        if methods.site_effects == RANDOM and (self.is_weighted or methods.cov_type != NONROBUST):
+            raise InvalidValueError(
+                'a random intercept takes neither weights nor robust errors; use site_effects="fixed"'
+            )
+        if self.weights is not None and (treatment is not None or self.weights.low < 0):
+            raise InvalidValueError("weights are never negative, and come from one column or a propensity")
+        if not {*methods.heterogeneity} <= {*range(self.has_intercept, len(self.terms))}:
+            raise InvalidValueError(f"{self.name!r} asks for the heterogeneity of a term that it lacks")
+        if treatment is not None:
+            plain = replace(treatment, subset=(), methods=_PLAIN, offset=None, weights=None, propensity=None)
+            if treatment.family != BINOMIAL or treatment != plain:
+                raise InvalidValueError(f"the propensity of {self.name!r} must be a plain logistic model")
 
     def document(self) -> Any:
-        """Return the JSON object, which has `cross_table` only if that has cells."""
-        return {key: value for key, value in Record.document(self).items() if value or key != "cross_table"}
+        """Return the JSON object, with the times as texts."""
+        return _with_texts(Sparse.document(self))
 
     @classmethod
     def from_document(cls, document: object) -> Regression:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        has_cells = isinstance(document, dict) and document.get("cross_table")
-        return cls.completed(document) if has_cells else cls.completed(document, cross_table=())
+        return cls.completed(document, dict.fromkeys(_TIMES, _integers))
 
     @property
     def kind(self) -> str:
         """What plans and tables call this analysis."""
-        return "glm" if self.has_intercept else COX
+        return COX if self.family == COX else "glm"
 
     @property
     def has_intercept(self) -> bool:
-        """Whether it is a generalised linear model."""
-        return self.family != COX
+        """Whether its first term is an intercept that all members share."""
+        return self.family != COX and self.methods.site_effects != FIXED
+
+    @property
+    def is_weighted(self) -> bool:
+        """Whether its rows have weights, from a column or from a propensity model."""
+        return self.weights is not None or self.propensity is not None
 
     @property
     def slopes(self) -> tuple[Term, ...]:
@@ -253,14 +309,17 @@ Analysis = Describe | Curves | Regression
 
 
 @dataclass(frozen=True, slots=True)
-class AnalysisPlan(Document):
+class AnalysisPlan(Sparse, Document):
     """What the members compute, bound by the genesis transcript before anybody sees a result.
 
     What is released has no count below `min_cell`, and counts that are multiples of `round_to`. A model needs
-    `rows_per_column` complete rows for each term. A plan of rules 7 lacks `round_to`, and `has_flags`.
+    `rows_per_column` complete rows for each term, and moments of sites' figures need `min_sites` members.
+    `id_col`, `visit_col` and `visit` say how a patient's rows become one; an empty `id_col` keeps them all. A
+    plan of rules 7 lacks `round_to`, and `has_flags`.
     """
 
     CONSTANTS: ClassVar = {"plan": "statistics"}
+    ALWAYS: ClassVar = ("min_cell", "rows_per_column", "describe", "curves", "regressions")
     variables: tuple[Variable, ...]
     min_cell: Annotated[int, 0, MAX_MIN_CELL] = 5
     rows_per_column: Annotated[int, 0, 1 << 20] = 10
@@ -268,6 +327,10 @@ class AnalysisPlan(Document):
     curves: tuple[Curves, ...] = ()
     regressions: tuple[Regression, ...] = ()
     round_to: Annotated[int, 1, MAX_MIN_CELL] | None = None
+    min_sites: Annotated[int, 2, MAX_MIN_CELL] = MIN_SITES
+    id_col: str | None = None
+    visit_col: str | None = None
+    visit: str | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -277,22 +340,30 @@ class AnalysisPlan(Document):
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
         for table in self.describe:
             self._require_groups(table.by)
-            for column in table.columns:
-                self.variable(column)
+            self.described(table)
         for curves in self.curves:
             self._require_groups(curves.by)
             self.variable(curves.event)
             if not self.variable(curves.time).is_numeric:
                 raise InvalidValueError(f"the time {curves.time!r} has levels; give it a range")
+        for analysis in self.analyses:
+            if len(analysis.subset) > MAX_FILTERS:
+                raise InvalidValueError(
+                    f"{analysis.name!r} has {len(analysis.subset)} filters; use at most {MAX_FILTERS}"
+                )
+        for fit in self.regressions:
+            if not 1 <= self.baselines(fit) <= MAX_GROUPS:
+                raise InvalidValueError(
+                    f"{fit.name!r} has {self.baselines(fit)} strata, and with a common baseline at most "
+                    f"{MAX_GROUPS} fit; merge some, or leave the baseline to each member"
+                )
+        if self.has_flags and not self._is_of_rules_7():
+            raise InvalidValueError("a plan with flags has none of the methods of rules 8; set round_to")
 
-    def document(self) -> Any:
-        """Return the JSON object."""
-        return without_unset(Document.document(self), ("round_to",))
-
-    @classmethod
-    def from_document(cls, document: object) -> AnalysisPlan:
-        """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, ("round_to",)))
+    def _is_of_rules_7(self) -> bool:
+        records = (self, *self.variables, *self.analyses)
+        is_fine = any(len(one.edges) > TIME_BINS + 1 for one in self.curves)
+        return not (is_fine or any(one.chosen() for one in records))
 
     @property
     def has_flags(self) -> bool:
@@ -310,6 +381,19 @@ class AnalysisPlan(Document):
             if variable.name == name:
                 return variable
         raise InvalidValueError(f"the codebook has no column {name!r:.80}; add its range or levels")
+
+    def described(self, table: Describe) -> list[Variable]:
+        """Return the columns of a Table 1; a categorical one has no range."""
+        return [
+            Variable(name, levels=self.variable(name).levels)
+            if name in table.categorical
+            else self.variable(name)
+            for name in table.columns
+        ]
+
+    def baselines(self, fit: Regression) -> int:
+        """Return the groups of a Cox model's life table: its strata if the baseline is common, and else 1."""
+        return prod(map(self.groups, fit.methods.strata)) if fit.methods.baseline == COMMON else 1
 
     def groups(self, by: str | None) -> int:
         """Return the number of groups of an analysis: the levels of `by`, or 1 without."""
@@ -339,6 +423,13 @@ def _require_range(name: str, low: int | None, high: int | None) -> None:
         )
 
 
+def _require_edges(name: str, edges: tuple[int, ...]) -> None:
+    if not 2 <= len(edges) <= TIME_BINS + MAX_TIMES + 1:
+        raise InvalidValueError(f"{name!r} has {len(edges[1:])} time bins; give 1 to {MAX_TIMES} times")
+    if edges[0] != 0 or any(start >= end for start, end in pairwise(edges)):
+        raise InvalidValueError(f"the times of {name!r} must start at 0 and ascend")
+
+
 def _require_distinct(what: str, names: Iterable[str]) -> None:
     for name, times in Counter(names).items():
         if times > 1:
@@ -347,6 +438,14 @@ def _require_distinct(what: str, names: Iterable[str]) -> None:
 
 def _text(number: int | None) -> str | None:
     return None if number is None else str(number)
+
+
+def _with_texts(document: dict[str, Any]) -> dict[str, Any]:
+    return document | {key: [*map(str, document[key])] for key in _TIMES if key in document}
+
+
+def _integers(texts: object) -> tuple[int | None, ...]:
+    return tuple(map(_integer, rows("times", texts)))
 
 
 def _integer(text: object) -> int | None:

@@ -79,6 +79,39 @@ class Record:
         return cls(**known)
 
 
+class Sparse(Record):
+    """The base of records that leave out a field with its default, so that later fields change no old bytes.
+
+    The fields `ALWAYS` are written whatever their value, and so is any without a default.
+    """
+
+    __slots__ = ()
+    ALWAYS: ClassVar[Collection[str]] = ()
+
+    def document(self) -> Any:
+        """Return the JSON object."""
+        absent = self._optional().keys() - self.chosen()
+        return {key: value for key, value in Record.document(self).items() if key not in absent}
+
+    def chosen(self) -> set[str]:
+        """Return the optional fields that differ from their defaults."""
+        return {name for name, default in self._optional().items() if getattr(self, name) != default}
+
+    @classmethod
+    def completed(cls, document: object, readers: Readers = _NONE, **known: Any) -> Self:
+        """Return the value of a JSON object; a default that is written out makes it malformed."""
+        given = document if isinstance(document, dict) else {}
+        optional = cls._optional().items()
+        absent = {name: one for name, one in optional if name not in given or given[name] == plain(one)}
+        return super().completed(document, readers, **absent | known)
+
+    @classmethod
+    def _optional(cls) -> dict[str, Any]:
+        record: Any = cls
+        found = (one for one in dataclasses.fields(record) if one.default is not dataclasses.MISSING)
+        return {one.name: one.default for one in found if one.name not in cls.ALWAYS}
+
+
 class Document(Record):
     """The base of records that are documents of their own, with canonical bytes and a hash."""
 

@@ -46,7 +46,7 @@ def test_a_range_has_one_spelling(spelled, index):
         (ARM, {"levels": ()}, "needs a range or levels"),
         (ARM, {"levels": ("a", "a")}, "'a' stands 2 times"),
         (CURVES, {"edges": (0, 2, 2)}, "start at 0 and ascend"),
-        (CURVES, {"edges": tuple(range(66))}, "65 time bins"),
+        (CURVES, {"edges": tuple(range(130))}, "129 time bins"),
         (FIT, {"terms": (INTERCEPT,)}, "has a covariate"),
         (FIT, {"terms": (TERM, INTERCEPT)}, "must be the indicator Intercept"),
         (FIT, {"family": "cox"}, "has an event column"),

@@ -18,9 +18,9 @@ from ledgerfed.protocol.analysis_plan import (
     COX,
     GAUSSIAN,
     MAX_MIN_CELL,
-    MAX_TIME_BINS,
     POISSON,
     ROUND_TO,
+    TIME_BINS,
     AnalysisPlan,
     Curves,
     Describe,
@@ -187,7 +187,7 @@ def _curves(name: str, entry: _Entry, codebook: Codebook) -> Curves:
 def _default_edges(high: int) -> list[int]:
     """Return edges of three digits that are closest at the start, where most are at risk."""
     rounding = Context(prec=3)
-    edges = (int(rounding.divide(high * step**2, MAX_TIME_BINS**2)) for step in range(1, MAX_TIME_BINS))
+    edges = (int(rounding.divide(high * step**2, TIME_BINS**2)) for step in range(1, TIME_BINS))
     return [edge for edge in edges if edge < high]
 
 

@@ -1,0 +1,64 @@
+"""What a regression of a statistics plan does besides its formula (docs/protocol/statistics.md).
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.document import Sparse
+
+FIXED: Final = "fixed"
+RANDOM: Final = "random"
+NONROBUST: Final = "nonrobust"
+HC0: Final = "HC0"
+HC1: Final = "HC1"
+CLUSTER: Final = "cluster"
+BY_MEMBER: Final = "member"
+COMMON: Final = "common"
+KM: Final = "km"
+IDENTITY: Final = "identity"
+ATE: Final = "ATE"
+ATT: Final = "ATT"
+CHOICES: Final = {
+    "site_effects": (None, FIXED, RANDOM),
+    "cov_type": (NONROBUST, HC0, HC1, CLUSTER),
+    "baseline": (BY_MEMBER, COMMON),
+    "ph_test": (None, KM, IDENTITY),
+    "estimand": (ATE, ATT),
+}
+"""The values of each choice, of which the first is the default."""
+LARGEST_PROPENSITY_WEIGHT: Final = 1 << 10
+
+
+@dataclass(frozen=True, slots=True)
+class Methods(Sparse):
+    """The choices of a regression; `heterogeneity` has the positions of terms.
+
+    `strata` and `entry` name columns of a Cox model. Weights that are not `frequencies` scale variances.
+    """
+
+    site_effects: str | None = None
+    cov_type: str = NONROBUST
+    baseline: str = BY_MEMBER
+    ph_test: str | None = None
+    estimand: str = ATE
+    heterogeneity: tuple[int, ...] = ()
+    strata: tuple[str, ...] = ()
+    entry: str | None = None
+    frequencies: bool = False
+
+    def __post_init__(self) -> None:
+        for name, choices in CHOICES.items():
+            if (chosen := getattr(self, name)) not in choices:
+                named = " or ".join(f'"{choice}"' for choice in choices if choice)
+                raise InvalidValueError(f"{name} is {named}, got {chosen!r:.80}")
+        Sparse.__post_init__(self)
+
+    @property
+    def needs_life_table(self) -> bool:
+        """Whether a Cox model first opens the pooled life table."""
+        return self.baseline == COMMON or self.ph_test == KM
