@@ -32,7 +32,7 @@ from ledgerfed.data.tables.statistics_files import STATISTICS, catalog_of, read_
 from ledgerfed.data.tables.table import Column, Kind, Places, Table, text_column
 from ledgerfed.data.tables.time_parts import with_clock
 from ledgerfed.data.tables.times import REGULAR, is_clock, read_times, regularity, sample
-from ledgerfed.data.tables.value_labels import Labelled
+from ledgerfed.data.tables.value_labels import Keeps, Labelled
 from ledgerfed.data.tables.workbooks import read_sheet
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 
@@ -50,12 +50,18 @@ _BLOCK: Final = 4096
 
 
 def read_table(
-    place: str, query: str | None = None, *, sheet: str | None = None, timed: bool = True
+    place: str,
+    query: str | None = None,
+    *,
+    sheet: str | None = None,
+    timed: bool = True,
+    keeps: Keeps | None = None,
 ) -> Table:
     """Return the table at a path or on a workbook's `sheet`, or a database's answer to a query.
 
     In a table that is not `timed`, any row may lack a date, such as that of death. So a first or last row is
-    not taken for a title or a total because it has none.
+    not taken for a title or a total because it has none. `keeps` is for the value labels of Stata, SPSS and
+    SAS.
 
     Raises:
         NotFoundError: there is no such file or sheet.
@@ -64,7 +70,7 @@ def read_table(
     """
     path = _file(place, query, sheet)
     if path is None or path.suffix.lower() in _TYPED:
-        return _typed(*_values(place, query, path, series=False))
+        return _typed(*_values(place, query, path, series=False, keeps=keeps))
     if path.suffix.lower() in EXCEL:
         cells, notes = read_sheet(path, sheet, series=False)
         return _read(cells.place, path.stem, text_table(cells, Dialect(notes=notes), timed=timed))
@@ -180,7 +186,13 @@ def _file(place: str, query: str | None, sheet: str | None) -> Path | None:
 
 
 def _values(
-    place: str, query: str | None, path: Path | None, *, series: bool, target: str | None = None
+    place: str,
+    query: str | None,
+    path: Path | None,
+    *,
+    series: bool,
+    target: str | None = None,
+    keeps: Keeps | None = None,
 ) -> tuple[str, str, Mapping[str, Sequence[Any]], Sequence[str]]:
     """Return the place for messages, the name, the columns and notes of a database's answer or typed file."""
     columns: Mapping[str, Sequence[Any]]
@@ -190,7 +202,7 @@ def _values(
 
         place, name, columns = run_query(place, query)
     elif path.suffix.lower() in STATISTICS:
-        name, (columns, notes) = path.stem, read_statistics(path, series=series, target=target)
+        name, (columns, notes) = path.stem, read_statistics(path, series=series, target=target, keeps=keeps)
     else:
         name, columns = path.stem, read_columns(path, series=series)
     if not len(next(iter(columns.values()), ())):

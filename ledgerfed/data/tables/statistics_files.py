@@ -17,7 +17,7 @@ import numpy as np
 from ledgerfed.data.tables.sheets import require_shape, require_size
 from ledgerfed.data.tables.statistics_times import SAS, SPSS, STATA, time_reading
 from ledgerfed.data.tables.table import find_name
-from ledgerfed.data.tables.value_labels import with_labels
+from ledgerfed.data.tables.value_labels import Keeps, with_labels
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 
 STATISTICS: Final = {".dta": STATA, ".sav": SPSS, ".zsav": SPSS, ".por": SPSS, ".sas7bdat": SAS, ".xpt": SAS}
@@ -30,11 +30,12 @@ _WESTERN: Final = "WINDOWS-1252"
 
 
 def read_statistics(
-    path: Path, *, series: bool, target: str | None = None
+    path: Path, *, series: bool, target: str | None = None, keeps: Keeps | None = None
 ) -> tuple[dict[str, Sequence[Any]], list[str]]:
     """Return the values of each column, None where one is missing, and notes on how they were read.
 
-    `series` says that they are a table of series. The column `target` keeps its codes.
+    `series` says that they are a table of series. The column `target` keeps its codes, and `keeps`
+    names the labelled values that are not missing.
     Raises:
         InvalidValueError: pyreadstat is not installed, or the file cannot be read or is too large.
     """
@@ -51,7 +52,8 @@ def read_statistics(
     for name, cells in stored.items():
         values, said = _column(cells, name, meta, path)
         if name in labels and name != kept:
-            values, of_labels = with_labels(values, labels[name], keep_flags=series)
+            stays = partial(keeps or (lambda *_: False), name)
+            values, of_labels = with_labels(values, labels[name], series=series, keeps=stays)
             said += of_labels
         columns[name] = values
         notes += [f"{path}, {name!r}: {one}" for one in said]
