@@ -181,13 +181,12 @@ def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
     from ledgerfed.data.modalities.outcomes import read_cases, read_outcomes
     from ledgerfed.tasks.risk.cohort_files import risk_data
-    from ledgerfed.tasks.risk.model.one_table import joined, own_encoding, roles_of
+    from ledgerfed.tasks.risk.model.one_table import joined_by
 
     source, basis = member.data.source, member.basis
     data, outcome = risk_data(source, {}), source.target or basis.outcome
-    own = own_encoding(basis.encodings)
     try:
-        data = joined(data, None if own is None else own.name, roles_of(data, outcome, basis.horizon))
+        data = joined_by(replace(basis, outcome=outcome), data)
         known = read_outcomes(
             data.outcomes,
             outcome=outcome,

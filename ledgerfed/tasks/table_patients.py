@@ -15,10 +15,10 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.data_use import KnownBy, Patients
 
 
-def table_patients(source: Source, own_headings: Sequence[str] = ()) -> Patients:
-    """Return the ids in a table, or else its rows; raises as `read_table`."""
+def table_patients(source: Source, own_headings: Sequence[str] = (), *, by_heading: bool = False) -> Patients:
+    """Return the ids in a table, as `id_column` finds them, or else its rows; raises as `read_table`."""
     table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
-    heading = id_column(table, own_headings)
+    heading = id_column(table, own_headings, by_heading=by_heading)
     if heading is None or not (ids := ids_in(table.columns[heading])):
         how = "whole rows, since the table has no column of ids"
         return Patients(known_by=KnownBy.ROWS, how=how, names=frozenset(row_digests(table)))

@@ -10,6 +10,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Flags, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, label
+from ledgerfed.data.modalities.missing_words import may_be_code, rare_words
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.annotations import has_one_unit, without_marks
 from ledgerfed.data.tables.numbers import (
@@ -59,6 +60,22 @@ class Cells:
     limits: Flags | None = None
     labelled: bool = False
 
+    def unread(self) -> Flags:
+        """Return which `texts` are words without a reading among numbers."""
+        if self.words is None or self.marks is None or self.limits is None:
+            return np.zeros(0, np.bool_)
+        return self.words & ~self.marks & ~self.limits
+
+    def missing_words(self, rows: Codes | slice = slice(None), *, is_known: bool = False) -> Flags:
+        """Return which `texts` are words for a missing value in these rows (`missing_words.rare_words`)."""
+        unread = self.unread()
+        if self.codes is None or self.texts is None or not unread.any():
+            return unread
+        counts = np.bincount(self.codes[rows], minlength=len(self.texts))
+        values = ~unread & (counts > 0)
+        values[values] = [any(map(str.isdigit, text)) for text in self.texts[values]]
+        return rare_words(self.texts, counts, words=unread, values=values, is_known=is_known)
+
 
 def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
     """Return a column of numbers, booleans or text; a text that spells a number is one."""
@@ -91,12 +108,15 @@ def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
 
 
 def has_stand_ins(cells: Iterable[str]) -> bool:
-    """Return whether any cell is a mark or a limit, as `Cells` calls them."""
-    return any(cell.lower() in MARKS or limit_of(cell) for cell in cells)
+    """Return whether any cell is a mark or a limit, as `Cells` calls them, or a word such as UNK."""
+    return any(
+        cell.lower() in MARKS or limit_of(cell) or (may_be_code(cell) and cell.lower() not in MISSING)
+        for cell in cells
+    )
 
 
 def sign_in_doubt(column: Column) -> str | None:
-    """Return why `read_cells` must not read a file's numbers with marks or limits among them, if so.
+    """Return why `read_cells` must not read a file's numbers with marks, limits or words among them, if so.
 
     It sees the column alone, and would take 1.234 for a fraction also in a file with decimal commas.
     """

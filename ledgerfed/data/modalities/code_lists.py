@@ -58,7 +58,7 @@ def code_column(table: ModalityTable) -> str | None:
     if others and not (headed and _has_remarks(table, name, others)):
         return None
     variable = Variable(name, table, slice(None), read_cells(frame[name]))
-    if variable.is_category():
+    if variable.has_levels():
         return name
     # Under "error" or "condition", numbers are rather measured than names.
     numbered = _NUMBERED.search(_bare(name)) and not {*coded(frame[name])[1]} <= {"", "0", "1"}

@@ -16,8 +16,8 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import ModalityTable
+from ledgerfed.data.modalities.id_columns import ID_HEADINGS
 from ledgerfed.data.modalities.labels import label, listed
-from ledgerfed.data.modalities.patient_table import ID_HEADINGS
 from ledgerfed.data.modalities.source import find_name, plain
 from ledgerfed.data.modalities.static import StaticAttributes
 from ledgerfed.data.modalities.variables import Variable, variables_of

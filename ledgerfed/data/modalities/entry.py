@@ -20,7 +20,7 @@ from ledgerfed.data.modalities.clocks import Timed, require_same_clock, time_tex
 from ledgerfed.data.modalities.encoder import Cases, Clock, ModalityTable
 from ledgerfed.data.modalities.labels import labels
 from ledgerfed.data.modalities.outcomes import observed
-from ledgerfed.data.modalities.source import Data, open_source
+from ledgerfed.data.modalities.source import Data, open_with_ids
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 
@@ -35,7 +35,7 @@ def read_entries(name: str, data: Data, id_col: str, time_col: str, timed: Timed
     Raises:
         InvalidValueError: a cell is no time of that kind, or a unit has two entries.
     """
-    source = open_source(name, data, (id_col,), ENTRY)
+    source = open_with_ids(name, data, (id_col,), ENTRY)
     if source.find(ENTRY) in (None, source.find(id_col), source.find(time_col)):
         return {}
     times, found = source.times(ENTRY, np.nan), dict[str, float]()

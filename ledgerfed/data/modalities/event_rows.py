@@ -160,7 +160,7 @@ def _fields(table: ModalityTable) -> EventRows:
     for variable in found.named.values():
         codes, levels = variable.levels()
         own = np.flatnonzero((levels != "")[codes])
-        is_category = variable.is_category()
+        is_category = variable.has_levels()
         rows.append(own)
         numbers.append(np.full(len(own), np.nan) if is_category else variable.numbers()[own])
         texts.append(levels[codes[own]])

@@ -119,7 +119,8 @@ def _numbers(head: TextTable, texts: Collection[str | None]) -> tuple[list[str],
     signs = {column.decimal for column in read.values()} or {"."}
     if len(signs) > 1 or any(column.note for column in read.values()):
         return [], None
-    if signs != {"."} and any(has_stand_ins(column.cells) for column in read.values()):
+    measured = (column for name, column in read.items() if name not in texts)
+    if signs != {"."} and any(has_stand_ins(column.cells) for column in measured):
         return [], None  # as text, the column would lose the file's decimal sign
     sure = [
         n for n, column in read.items() if n not in texts and not column.doubt and not has_codes(column.cells)

@@ -5,7 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from ledgerfed.data.modalities.labels import label
@@ -25,6 +25,15 @@ def names_of(value: object) -> list[str] | None:
 
 def named_in(settings: Settings) -> tuple[str, ...]:
     """Return the columns, codes and channels that an encoder with these settings may read."""
-    values = (settings.get(key) for key in _NAMING)
+    return _named(settings, _NAMING)
+
+
+def categories_in(settings: Settings) -> tuple[str, ...]:
+    """Return the variables that are categories by these settings."""
+    return _named(settings, ("categories", "levels"))
+
+
+def _named(settings: Settings, keys: Iterable[str]) -> tuple[str, ...]:
+    values = (settings.get(key) for key in keys)
     lists = (names_of([*value] if isinstance(value, Mapping) else value) or () for value in values if value)
     return tuple(dict.fromkeys(name for names in lists for name in names))

@@ -11,6 +11,7 @@ from collections.abc import Collection
 from difflib import SequenceMatcher
 from typing import Final
 
+from ledgerfed.data.modalities.missing_words import may_be_code
 from ledgerfed.data.modalities.source import plain
 
 _ALIKE: Final = 0.7
@@ -25,6 +26,12 @@ def similar_name(name: str, others: Collection[str]) -> str | None:
 def renaming(own: str, usual: str) -> str:
     """Return the line of a member's column settings that gives a column the federation's name."""
     return f"{toml_key(own)} = {{name = {json.dumps(usual, ensure_ascii=False)}}}"
+
+
+def as_missing(column: str, text: str) -> str:
+    """Return the end of a remedy: the column setting that makes a word missing; none for a typing error."""
+    setting = f'{toml_key(column)} = {{values = {{{toml_key(text)} = ""}}}}'
+    return f", or if it means missing, write {setting} into your column settings" * may_be_code(text)
 
 
 def toml_key(name: str) -> str:

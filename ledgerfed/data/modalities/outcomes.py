@@ -14,7 +14,7 @@ from ledgerfed.data.modalities.clocks import require_same_clock, time_column, ti
 from ledgerfed.data.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, counted, label, labels, listed
 from ledgerfed.data.modalities.other_names import toml_key
-from ledgerfed.data.modalities.source import Data, Source, open_source
+from ledgerfed.data.modalities.source import Data, Source, open_with_ids
 from ledgerfed.data.modalities.standard_headings import MEDS_LABEL
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.answers import answers_of
@@ -70,7 +70,7 @@ def read_outcomes(
         InvalidValueError: a row has no id, time or member, or another value as its outcome; a unit belongs to
             two members, or has two outcomes for one time.
     """
-    source = open_source("outcomes", data, (id_col, member_col, outcome), time_col, query)
+    source = open_with_ids("outcomes", data, (id_col, member_col, outcome), time_col, query)
     if log:
         source.require(time_col, "the time of each event")
     if member_col is not None:
@@ -107,7 +107,7 @@ def read_cases(
         NotFoundError: there is no such file, or no column `id_col`.
         InvalidValueError: a row has no id, time or member, or a unit belongs to two members.
     """
-    source = open_source("cases", data, (id_col, member_col), time_col, query)
+    source = open_with_ids("cases", data, (id_col, member_col), time_col, query)
     cases, members, _ = _cases(
         source, np.ones(len(source.frame), dtype=np.bool_), member_col, id_col, time_col
     )
@@ -165,6 +165,7 @@ def _answers(source: Source, outcome: str) -> tuple[Floats, list[str]]:
     wrong = ~np.isnan(y) & (y != 0) & (y != 1)
     if cells.words is not None and cells.texts is not None and cells.marks is not None:
         answers = answers_of(cells.texts[cells.words])
+        answers |= dict.fromkeys(cells.texts[cells.missing_words()], np.nan)
         read = np.array([text in answers for text in cells.texts])
         y = np.where(
             read[cells.codes], np.array([answers.get(t, np.nan) for t in cells.texts])[cells.codes], y

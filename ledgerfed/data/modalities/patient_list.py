@@ -1,7 +1,7 @@
 """Lists the patients of one table, to compare them with those of another study.
 
 Rules:
-- the ids are those of the first column with a usual heading, as in `modalities.patient_table`;
+- the ids are those of the first column with a usual heading, or else REDCap's (`modalities.id_columns`);
 - without one, a row is named by a digest of all its cells, and by its number among identical rows. So the
   order of rows and columns does not matter, and any further column or corrected cell does.
 
@@ -14,17 +14,25 @@ import hashlib
 import json
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
 
+from ledgerfed.data.modalities.id_columns import first_field, key_columns, usual_id
 from ledgerfed.data.modalities.labels import label
-from ledgerfed.data.modalities.patient_table import ID_HEADINGS
-from ledgerfed.data.modalities.source import find_name, plain
+from ledgerfed.data.modalities.source import find_name, plain, source_of
 from ledgerfed.data.tables.table import Column, Kind, Table
 
 
-def id_column(table: Table, own_headings: Sequence[str] = ()) -> str | None:
-    """Return the column of a table's ids; the member's `own_headings` go before the usual ones."""
-    found = (find_name(table.columns, heading) for heading in (*own_headings, *ID_HEADINGS))
-    return next(filter(None, found), None)
+def id_column(table: Table, own_headings: Sequence[str] = (), *, by_heading: bool = False) -> str | None:
+    """Return the column of a table's ids; the member's `own_headings` go before the usual ones.
+
+    With `by_heading`, no other column has them.
+    """
+    own = (find_name(table.columns, heading) for heading in own_headings)
+    if (found := next(filter(None, own), None) or usual_id(table.columns)) or by_heading:
+        return found
+    keys = replace(table, columns={name: table.columns[name] for name in key_columns(table.columns)})
+    return first_field(source_of(keys, Path(), (), time_col="").frame)
 
 
 def ids_in(column: Column) -> list[str]:

@@ -2,8 +2,11 @@
 
 Rules:
 - the outcome, its time, the entry of a survival time, the id and the member are never attributes;
-- without a named column of ids, one with a usual heading such as `patient_id` has them. Without any, each row
-  is a patient, and is called by its number;
+- without a named column of ids, `id_columns` finds one. Without any, each row is a patient, and is called by
+  its number;
+- a predictor that is chosen or pinned is never taken for REDCap's ids. Nor is the first field of an export
+  with no events and one row for each record: a node that has known its patients by their rows must go on
+  doing so (`risk.model.row_identity`). That field is left out;
 - with survival times, the attributes are those at entry. Otherwise a time is that of the row's prediction.
 
 Internal: it may change in any release.
@@ -19,27 +22,36 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Clock
 from ledgerfed.data.modalities.entry import ENTRY
-from ledgerfed.data.modalities.labels import labels, listed
-from ledgerfed.data.modalities.source import Data, Source, open_source
+from ledgerfed.data.modalities.id_columns import (
+    USUAL_ID,
+    find_ids,
+    note_on_visits,
+    patient_codes,
+    usual_id,
+    with_members,
+)
+from ledgerfed.data.modalities.labels import counted, labels, listed
+from ledgerfed.data.modalities.redcap import row_keys
+from ledgerfed.data.modalities.source import Data, Source, open_source, with_categories, with_id
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
-USUAL_ID, USUAL_TIME = "unique_id", "ds"
-ID_HEADINGS: Final = (
-    *(USUAL_ID, "usubjid", "patient_id", "patientid", "subject_id", "subjectid", "subjid", "participant_id"),
-    *("person_id", "record_id", "machine_id", "patid", "pat_id", "patno", "pid", "mrn", "id"),
-)
-"""The first of these that a table has is its column of ids."""
+USUAL_TIME: Final = "ds"
 
 
 @dataclass(frozen=True, slots=True)
 class Roles:
-    """The columns that are no attributes. With `survival`, `time` is the time to the event or censoring."""
+    """The columns that are no attributes. With `survival`, `time` is the time to the event or censoring.
+
+    `predictors` and `categories` are the attributes that are known to be such.
+    """
 
     outcome: str
     id_col: str = USUAL_ID
     time_col: str = USUAL_TIME
     member_col: str | None = None
     survival: bool = False
+    predictors: tuple[str, ...] = ()
+    categories: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -89,6 +101,12 @@ class PatientTable:
         frame, member = self.source.frame, self.source.find(self.roles.member_col)
         if member is None or not self.has_ids:
             return self
+        frame, unnamed = with_members(frame, self.id_col, member)
+        if unnamed:
+            rows = counted(unnamed, "row")
+            note = f"{self.source.origin}: {rows} without {member!r} have that of the patient's other rows"
+            filled = replace(self.source, frame=frame, notes=(*self.source.notes, note))
+            return replace(self, source=filled).with_ids_by_member()
         ids, members = labels(frame[self.id_col]), labels(frame[member])
         named = (ids != "") & (members != "")
         if len({*zip(ids[named], members[named], strict=True)}) == len({*ids[named]}):
@@ -105,6 +123,9 @@ class PatientTable:
         origin, roles = self.source.origin, self.roles
         if self.has_ids and self.source.find(roles.id_col) is None:
             yield f"{origin}: {self.id_col!r} is taken for the id of the patient or machine"
+        member = self.source.find(roles.member_col)
+        if not self.has_ids and (note := note_on_visits(self.source.frame.iloc[:, 1:], member)):
+            yield f"{origin}: {note} with --series (`id_col`)"
         if not roles.survival and roles.time_col != USUAL_TIME:
             yield (
                 f"{origin}: {roles.time_col!r} is taken for the time of each prediction; if it is the time "
@@ -131,18 +152,34 @@ def open_patients(name: str, data: Data, roles: Roles) -> PatientTable:
     """Return a table with ids, its own or its rows' numbers; it raises what `open_source` raises."""
     import pandas as pd
 
+    data = with_categories(data, roles.categories)
+
     def read(id_col: str) -> Source:  # any patient may lack a date, such as that of death
         return open_source(name, data, (id_col, roles.member_col, roles.outcome), roles.time_col, timed=False)
 
     source = read(roles.id_col)
-    taken = {*map(source.find, (roles.outcome, roles.member_col, roles.time_col))}
-    usual = (found for found in map(source.find, ID_HEADINGS) if found not in taken)
     if (named := source.find(roles.id_col)) is not None:
         return PatientTable(source, roles, named, has_ids=True)
-    if (found := next(filter(None, usual), None)) is not None:
-        # again, since only a column that is named stays text: 007 and 7 are two ids
-        source = read(found)
-        return PatientTable(source, roles, found, has_ids=True)
+    frame, member, outcome = source.frame, source.find(roles.member_col), source.find(roles.outcome)
+    fields = {member, outcome, *map(source.find, (roles.time_col, *roles.predictors))}
+    needed = slice(None) if outcome is None else frame[outcome].notna().to_numpy()
+    found = find_ids(frame, fields, member=member, needed=needed)
+    # again, since only a column that is named stays text: 007 and 7 are two ids
+    if found is not None and found == usual_id(frame.columns, fields):
+        return PatientTable(read(found), roles, found, has_ids=True)
+    if found is not None and (row_keys(frame.columns) or _repeats(source, found, member)):
+        return PatientTable(with_id(read(found), found, roles.id_col), roles, roles.id_col, has_ids=True)
+    if found is not None:
+        note = (
+            f"{source.origin}: left out {found!r}, which seems to hold ids, as the first field of an export "
+            "of REDCap; name it with --series (`id_col`) if it is the id, or among the predictors if it is "
+            "one"
+        )
+        source = replace(source, frame=frame.drop(columns=found), notes=(*source.notes, note))
     numbers = np.array([f"row {number}" for number in range(1, len(source.frame) + 1)], dtype=object)
     numbered = replace(source, frame=pd.concat([pd.DataFrame({roles.id_col: numbers}), source.frame], axis=1))
     return PatientTable(numbered, roles, roles.id_col, has_ids=False)
+
+
+def _repeats(source: Source, id_col: str, member: str | None) -> bool:
+    return bool(patient_codes(source.frame, id_col, member).max() + 1 < len(source.frame))

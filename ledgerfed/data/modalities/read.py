@@ -10,7 +10,7 @@ from ledgerfed.data.modalities.clocks import Times
 from ledgerfed.data.modalities.encoder import Clock, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import coded, counted
 from ledgerfed.data.modalities.redcap import at_entry, is_export
-from ledgerfed.data.modalities.source import Data, Source, open_source
+from ledgerfed.data.modalities.source import Data, Source, open_with_ids
 from ledgerfed.data.modalities.standard_headings import is_meds
 from ledgerfed.errors import InvalidValueError
 
@@ -35,7 +35,7 @@ def read_modality(
         NotFoundError: there is no such file, or no column `id_col`.
         InvalidValueError: it is no table, or a time cannot be read.
     """
-    source = open_source(name, data, (id_col, member_col), time_col, query)
+    source = open_with_ids(name, data, (id_col, member_col), time_col, query)
     id_col = source.require(id_col, "the id of the patient or machine")
     codes, names = coded(source.frame[id_col])
     times = _times(source, time_col, names[codes])

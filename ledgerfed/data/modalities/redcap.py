@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.cells import read_cells
 from ledgerfed.data.modalities.encoder import Clock, Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import coded, counted, labels, listed
 from ledgerfed.data.tables.numbers import DOTS, MISSING
@@ -47,6 +48,22 @@ def is_export(frame: pd.DataFrame) -> bool:
     if any(_SIGNS.fullmatch(name) for name in frame.columns):
         return True
     return any(_is_status(frame, name) and "2" in coded(frame[name])[1] for name in frame.columns)
+
+
+def is_own(name: str) -> bool:
+    """Return whether a heading is one that REDCap adds for itself, or may be that of a form's status."""
+    headings = (*EVENT, *_FORM, *_INSTANCE, *_OTHERS)
+    return bool(find_name(headings, name) or _OWN.fullmatch(name) or _STATUS.fullmatch(name))
+
+
+def is_sign(name: str) -> bool:
+    """Return whether `is_export` looks at a column."""
+    return is_own(name) or bool(_SIGNS.fullmatch(name))
+
+
+def row_keys(names: Collection[str]) -> list[str]:
+    """Return the columns that tell a record's rows apart: those of the event, the form and the instance."""
+    return [*filter(None, (find_name(names, name) for name in (*EVENT, *_FORM, *_INSTANCE)))]
 
 
 def at_entry(frame: pd.DataFrame, units: Texts) -> Flags:
@@ -80,7 +97,7 @@ def tidied(table: ModalityTable, pinned: Collection[str], categories: Collection
     tidy = replace(table, frame=fields, notes=(*table.notes, *notes))
     if table.clock is not Clock.NONE or len({*table.units}) == len(table.units):
         return tidy
-    return _merged(tidy, frame, named)
+    return _merged(tidy, frame, named, {find_name(frame.columns, name) for name in categories})
 
 
 def _is_status(frame: pd.DataFrame, name: str) -> bool:
@@ -99,8 +116,16 @@ def _key(frame: pd.DataFrame, headings: Iterable[str]) -> Texts:
     return np.full(len(frame), "", object) if found is None else labels(frame[found])
 
 
-def _merged(table: ModalityTable, export: pd.DataFrame, used: Collection[str | None]) -> ModalityTable:
-    """Return each record's first value of each field: by event in the export's order, then by instance."""
+def _merged(
+    table: ModalityTable,
+    export: pd.DataFrame,
+    used: Collection[str | None],
+    categories: Collection[str | None],
+) -> ModalityTable:
+    """Return each record's first value of each field: by event in the export's order, then by instance.
+
+    A word for a missing number, such as UNK, counts only in a record that has no number.
+    """
     import pandas as pd
 
     keys = {"event": EVENT, "form": _FORM, "instance": _INSTANCE}
@@ -113,7 +138,11 @@ def _merged(table: ModalityTable, export: pd.DataFrame, used: Collection[str | N
         codes, texts = coded(column)
         filled = np.array([text.lower() not in _EMPTY for text in texts])[codes]
         values = rows.assign(value=texts[codes][rows.index])[filled[rows.index]]
-        first = values.drop_duplicates("unit")
+        is_missing = np.zeros(len(values), np.bool_)
+        if name not in categories and (words := read_cells(column).missing_words(is_known=True)).any():
+            is_missing = words[codes[values.index]]
+        first = values.iloc[np.argsort(is_missing, kind="stable")].drop_duplicates("unit")
+        values = values[~is_missing]
         columns[name] = column.iloc[first.index].set_axis(first["unit"]).reindex(units).reset_index(drop=True)
         if name in used:
             _require_one_value(table.origin, name, values)

@@ -6,7 +6,7 @@ import csv
 import os
 import re
 import unicodedata
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
@@ -19,8 +19,10 @@ from ledgerfed.data.modalities.cells import sign_in_doubt
 from ledgerfed.data.modalities.clocks import Times, read_clock
 from ledgerfed.data.modalities.durations import DAY
 from ledgerfed.data.modalities.encoder import Clock
+from ledgerfed.data.modalities.id_columns import first_field
 from ledgerfed.data.modalities.labels import counted, listed
 from ledgerfed.data.modalities.large_files import has_codes, read_parquet, read_regular
+from ledgerfed.data.modalities.redcap import EVENT, is_export
 from ledgerfed.data.modalities.standard_headings import IDS, usual_headings
 from ledgerfed.data.tables.numbers import MISSING, is_number
 from ledgerfed.data.tables.parquet import PARQUET
@@ -29,6 +31,7 @@ from ledgerfed.data.tables.shards import shards_of
 from ledgerfed.data.tables.statistics_files import STATISTICS
 from ledgerfed.data.tables.table import Column, Kind, Table
 from ledgerfed.data.tables.times import is_clock
+from ledgerfed.data.tables.value_labels import Keeps, says_unknown
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 if TYPE_CHECKING:
@@ -83,11 +86,27 @@ class Source:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Changed:
-    """A table that is opened with a `change`; `names` are the columns that this renames, by their own."""
+    """A table that is opened with a `change`; `names` are the columns that this renames, by their own.
+
+    In its `categories`, a labelled value such as 888 stays a level.
+    """
 
     data: Data
     change: Callable[[Source], Source]
     names: Mapping[str, str]
+    categories: Collection[str] = ()
+
+
+def with_categories(data: Data, names: Collection[str]) -> Data:
+    """Return a table that is opened with these columns as categories; only value labels depend on that."""
+    return Changed(data, lambda source: source, {}, names) if names and has_value_labels(data) else data
+
+
+def has_value_labels(data: Data) -> bool:
+    """Return whether a table is a file of Stata, SPSS or SAS."""
+    if isinstance(data, Changed):
+        return has_value_labels(data.data)
+    return isinstance(data, str | os.PathLike) and Path(data).suffix.lower() in STATISTICS
 
 
 def find_name(names: Iterable[str], name: str) -> str | None:
@@ -109,12 +128,14 @@ def open_source(
     query: str | None = None,
     *,
     timed: bool = True,
+    categories: Collection[str] = (),
 ) -> Source:
     """Return a table. `name` is what a frame is called in messages, and a database's table without `query`.
 
     In a file, the columns `texts` stay text whatever they look like. A folder is the table of its recordings
     or images, whose names are the ids in the first of those columns; or that of its Parquet files.
-    The ids and times of MEDS and REDCap get the names that are asked for. `timed` is `read_table`'s.
+    The ids and times of MEDS and REDCap get the names that are asked for. `timed` is `read_table`'s, and
+    `categories` are as in `Changed`.
     Raises:
         NotFoundError: there is no such file.
         InvalidValueError: it is no table, or has no rows.
@@ -124,19 +145,61 @@ def open_source(
     id_col = next(filter(None, texts))
     if isinstance(data, Changed):
         own = [own for own, usual in data.names.items() if usual in (*texts, time_col)]
-        return data.change(open_source(name, data.data, (*texts, *own), time_col, query, timed=timed))
-    source = _opened(name, data, (*texts, *IDS), time_col, query, timed=timed)
+        renamed = [own for own, usual in data.names.items() if find_name(categories, usual)]
+        categories = (*categories, *renamed, *data.categories)
+        return data.change(
+            open_source(name, data.data, (*texts, *own), time_col, query, timed=timed, categories=categories)
+        )
+
+    def keeps(column: str, _: object, text: str) -> bool:
+        kept = (*categories, *filter(None, [*texts][:2]))  # ids and members are never measured
+        return plain(column) in map(plain, kept) and not says_unknown(text)
+
+    source = open_as_written(name, data, (*texts, *IDS), time_col, query, timed=timed, keeps=keeps)
     headings = usual_headings(source.frame, id_col, time_col)
     doubts = {headings.get(column, column): doubt for column, doubt in source.doubts.items()}
     return replace(source, frame=source.frame.rename(columns=headings), doubts=doubts) if headings else source
 
 
-def _opened(
-    name: str, data: Data, texts: Collection[str | None], time_col: str, query: str | None, *, timed: bool
+def open_with_ids(
+    name: str, data: Data, texts: Sequence[str | None], time_col: str, query: str | None = None
 ) -> Source:
+    """Return `open_source` with ids: those of the column that is named, or else REDCap's first field.
+
+    `texts` begin with the names of the ids and of the member.
+    """
+    source, id_col = open_source(name, data, texts, time_col, query), next(filter(None, texts))
+    if source.find(id_col) is not None:
+        return source
+    _, member, *_ = fields = [*map(source.find, texts), None]
+    time = source.find(time_col) if is_export(source.frame) else None
+    first = first_field(source.frame, fields, member=member, visit=time)
+    if first is None:
+        return source
+    return with_id(open_source(name, data, (*texts, first), time_col, query), first, id_col)
+
+
+def with_id(source: Source, first: str, id_col: str) -> Source:
+    """Return an export with its `first` field under the name `id_col`, and a note on that."""
+    headings = {first: id_col} | ({} if source.find(EVENT[0]) else {EVENT[1]: EVENT[0]})
+    note = f"{source.origin}: {first!r} is taken for the id, as the first field of an export of REDCap"
+    return replace(source, frame=source.frame.rename(columns=headings), notes=(*source.notes, note))
+
+
+def open_as_written(
+    name: str,
+    data: Data,
+    texts: Collection[str | None],
+    time_col: str,
+    query: str | None = None,
+    *,
+    timed: bool,
+    keeps: Keeps | None,
+) -> Source:
+    """Return `open_source` of a frame, file or database with its own headings; `keeps` is `read_table`'s."""
     keys = {*texts, time_col}
     if not isinstance(data, str | os.PathLike):
-        return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
+        return _checked(Source(f"the table {name!r}", as_pandas(name, data)), keys)
     place = os.fspath(data)
     if "://" in place:
         return source_of(read_table(place, query or name), Path(), texts, time_col)
@@ -150,14 +213,14 @@ def _opened(
         return Source(str(path), frame, path, notes)
     if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
         return _checked(Source(str(path), frame, path.parent), keys)
-    return source_of(read_table(str(path), query, timed=timed), path.parent, texts, time_col)
+    return source_of(read_table(str(path), query, timed=timed, keeps=keeps), path.parent, texts, time_col)
 
 
 def _of_shards(folder: Path, shards: Collection[Path]) -> Source:
     """Return the rows of several Parquet files; InvalidValueError: they are not parts of one table."""
     import pandas as pd
 
-    frames = {shard: _pandas(shard.stem, read_parquet(shard)) for shard in shards}
+    frames = {shard: as_pandas(shard.stem, read_parquet(shard)) for shard in shards}
     first, *others = frames
     for shard in others:
         if {*frames[shard].columns} - _OPTIONAL != {*frames[first].columns} - _OPTIONAL:
@@ -176,7 +239,7 @@ def _directly(path: Path, keys: Collection[str | None]) -> pd.DataFrame | None:
     import pandas as pd
 
     if path.suffix.lower() in PARQUET:
-        return _pandas(path.stem, read_parquet(path))
+        return as_pandas(path.stem, read_parquet(path))
     if path.suffix.lower() in (*EXCEL, *STATISTICS):
         return None
     with (
@@ -203,7 +266,8 @@ def _checked(source: Source, keys: Collection[str | None]) -> Source:
     return replace(source, frame=frame)
 
 
-def _pandas(name: str, data: Any) -> pd.DataFrame:
+def as_pandas(name: str, data: Any) -> pd.DataFrame:
+    """Return any frame as one of pandas; InvalidValueError: it is none."""
     import narwhals as nw
     import pandas as pd
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -14,7 +14,7 @@ from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, Mo
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.tabular import Plan, encode_variables
-from ledgerfed.data.modalities.variables import Variable, variables_of
+from ledgerfed.data.modalities.variables import Variable, Variables, variables_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Settings
 
@@ -53,8 +53,7 @@ class StaticAttributes:
         variables, flags = options.names("variables"), options.names("flags")
         found = variables_of(table, variables)
         if table.clock is Clock.NONE and len(set(table.units)) < len(table.units):
-            for variable in filter(None, map(found.find, variables)):
-                _require_one_value(variable)
+            found = _joined(found, variables, options.levels())
         plan = Plan(
             variables,
             lambda name: [Feature(name, scale=Scale.FLAG if name in flags else Scale.MEASUREMENT)],
@@ -87,18 +86,33 @@ def cleared_flags(encoded: Encoded, flags: Sequence[str], origin: str) -> Iterat
             values[other] = np.nan
 
 
-def _require_one_value(variable: Variable) -> None:
+def _joined(found: Variables, variables: Sequence[str], categories: Collection[str]) -> Variables:
+    """Return the variables in one row for each unit: one that has a value, if any has."""
+    table, named = found.table, dict(found.named)
+    for name in variables:
+        if (variable := found.find(name)) is not None:
+            named[variable.name] = _in_one_row(variable, is_category=name in categories)
+    rows, units = counted(len(table.units), "row"), counted(len({*table.units}), "unit")
+    notes = () if found.is_long else (f"{table.origin}: {rows} are joined into {units}",)
+    return replace(found, named=named, notes=(*found.notes, *notes))
+
+
+def _in_one_row(variable: Variable, *, is_category: bool) -> Variable:
     import pandas as pd
 
     codes, names = variable.levels()
-    pairs = pd.DataFrame(
-        {"unit": variable.table.units[variable.rows], "value": names[codes]}
-    ).drop_duplicates()
+    rows = pd.DataFrame(
+        {"unit": variable.table.units[variable.rows], "value": names[codes]},
+        np.arange(len(variable.table.units))[variable.rows],
+    )
+    filled = names[codes] != "" if is_category else ~np.isnan(variable.numbers())
+    pairs = rows[filled].drop_duplicates()
     if (again := pairs["unit"].duplicated()).any():
         unit = pairs["unit"][again].iloc[0]
         one, other, *_ = pairs["value"][pairs["unit"] == unit]
         raise InvalidValueError(
             f"{variable.table.origin}: {unit!r} has rows with the {variable.name!r} {one!r} and {other!r}; "
-            "keep one, or add the column 'ds' with the time from which each holds; a long table needs the "
-            "columns 'variable' and 'value'"
+            "keep one, as `keep` in your column settings does, or add the column 'ds' with the time from "
+            "which each holds; a long table needs the columns 'variable' and 'value'"
         )
+    return replace(variable, rows=np.sort(pd.concat([pairs, rows]).drop_duplicates("unit").index))

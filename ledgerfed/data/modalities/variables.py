@@ -9,10 +9,10 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.cells import NO_LEVEL, Cells, read_cells
-from ledgerfed.data.modalities.encoder import ModalityTable, Texts
+from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.long_tables import long_columns, seems_long
-from ledgerfed.data.modalities.other_names import renaming, similar_name
+from ledgerfed.data.modalities.other_names import as_missing, renaming, similar_name
 from ledgerfed.data.modalities.source import find_name, plain
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.numbers import DOTS, is_number
@@ -36,7 +36,14 @@ class Variable:
     categorical: bool = False
 
     def is_category(self) -> bool:
-        """Return whether it holds words rather than numbers, some of which may be mistyped."""
+        """Return whether it holds words rather than numbers, which may be mistyped or missing by a word."""
+        if not self.has_levels() or self.categorical:
+            return self.has_levels()
+        missing = self.cells.missing_words(self.rows)
+        return not missing.any() or self._unread(missing).any().item()
+
+    def has_levels(self) -> bool:
+        """Return whether it has at least as many different words as numbers, or is typed as a category."""
         if self.cells.codes is None or self.cells.words is None or self.cells.texts is None:
             return self.categorical
         if self.cells.labelled:
@@ -49,17 +56,14 @@ class Variable:
     def numbers(self) -> Floats:
         """Return the value in each row, NaN for none; InvalidValueError: a cell is no finite number."""
         cells, values = self.cells, self.cells.numbers[self.rows]
-        if cells.codes is not None and cells.words is not None and cells.texts is not None:
-            codes = cells.codes[self.rows]
-            unread = cells.words.copy()
-            for read in (cells.marks, cells.limits):
-                if read is not None:
-                    unread &= ~read
-            if (wrong := unread[codes]).any():
-                remedy = (
-                    "write a number or leave the cell empty; a category is named in the setting 'categories'"
-                )
-                raise self._error(int(wrong.argmax()), f"is {cells.texts[codes[wrong.argmax()]]!r}; {remedy}")
+        wrong = self._unread(cells.missing_words(self.rows, is_known=True))
+        if cells.codes is not None and cells.texts is not None and wrong.any():
+            text = cells.texts[cells.codes[self.rows][wrong.argmax()]]
+            raise self._error(
+                int(wrong.argmax()),
+                f"is {text!r}; write a number or leave the cell empty{as_missing(self.name, text)}; "
+                "a category is named in the setting 'categories'",
+            )
         if cells.doubt:
             raise InvalidValueError(f"{self.table.origin}, {self.name!r}, {cells.doubt}")
         if (huge := np.abs(values) > _LARGEST).any():
@@ -72,7 +76,9 @@ class Variable:
         if cells.codes is None or cells.texts is None or cells.marks is None or cells.limits is None:
             return []
         texts, marks, limits = cells.texts, cells.marks, cells.limits
-        if pinned is not None:
+        if pinned is None:
+            marks = marks | cells.missing_words(self.rows, is_known=True)
+        else:
             marks, limits = np.isin(texts, _dots(texts[marks], pinned)), np.zeros_like(limits)
         if not (marks | limits).any():
             return []
@@ -105,6 +111,11 @@ class Variable:
         dots = _dots(texts, pinned)
         names = ["" if text.lower() in NO_LEVEL or text in dots else text for text in texts]
         return codes, np.array(names, dtype=object)
+
+    def _unread(self, missing: Flags) -> Flags:
+        """Return which of its rows have a word that is no number, and none of the `missing` texts."""
+        codes = self.cells.codes
+        return np.zeros(0, np.bool_) if codes is None else (self.cells.unread() & ~missing)[codes[self.rows]]
 
     def _error(self, at: int, what: str) -> InvalidValueError:
         unit = self.table.units[self.rows][at]

@@ -42,7 +42,8 @@ def patients(site: Site, basis: RiskBasis) -> Patients:
     source, basis = site.source, replace(basis, outcome=site.source.target or basis.outcome)
     data = joined_by(basis, risk_data(source, site.modalities))
     if not data.has_ids:
-        return table_patients(replace(source, query="outcomes" if "://" in source.place else None))
+        query = "outcomes" if "://" in source.place else None
+        return table_patients(replace(source, query=query), by_heading=True)
     tables = read_tables(data.modalities, data.id_col, data.time_col) if basis.horizon else {}
     units = labelled(
         data,

@@ -17,7 +17,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
 from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, leaks, outside_ranges, without
-from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, notes_of, read_tables
+from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, notes_of, read_tables, settings_of
 from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.one_table import joined_by
@@ -107,7 +107,7 @@ class Cohort:
 def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Cohort:
     """Read and encode a member's sources; InvalidValueError: one cannot be used."""
     data = joined_by(basis, data)
-    tables = read_tables(data.modalities, data.id_col, data.time_col)
+    tables = read_tables(data.modalities, data.id_col, data.time_col, settings=settings_of(basis.encodings))
     outcomes = labelled(
         data,
         tables,

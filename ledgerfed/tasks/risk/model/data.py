@@ -12,11 +12,12 @@ from ledgerfed.data.modalities.encode import encode
 from ledgerfed.data.modalities.encoder import Cases, Encoded, ModalityTable, Work
 from ledgerfed.data.modalities.entry import read_entries
 from ledgerfed.data.modalities.event_log import at_risk
+from ledgerfed.data.modalities.named import categories_in
 from ledgerfed.data.modalities.outcomes import Outcomes, read_outcomes
 from ledgerfed.data.modalities.read import Data, read_modality
-from ledgerfed.data.modalities.source import Changed
+from ledgerfed.data.modalities.source import Changed, with_categories
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.encoding import Encoding, Settings
 from ledgerfed.tasks.risk.model.event_tables import lists_without_rows, timelines
 
 Tables = Mapping[str, ModalityTable]
@@ -42,16 +43,26 @@ class RiskData:
 
 
 def read_tables(
-    modalities: Mapping[str, Data], id_col: str, time_col: str, member_col: str | None = None
+    modalities: Mapping[str, Data],
+    id_col: str,
+    time_col: str,
+    member_col: str | None = None,
+    settings: Mapping[str, Settings] | None = None,
 ) -> Tables:
-    """Read each modality; InvalidValueError: there is none, or one cannot be read."""
+    """Read each modality for its encoder's `settings`; InvalidValueError: none, or one is unreadable."""
     if not isinstance(modalities, Mapping) or not modalities:
         got = "none" if isinstance(modalities, Mapping | None) else f"a {type(modalities).__name__}"
         raise InvalidValueError(f"a risk needs modalities by name, such as labs=labs.csv; got {got}")
-    return {
-        name: read_modality(name, data, id_col=id_col, time_col=time_col, member_col=member_col)
-        for name, data in modalities.items()
-    }
+    tables = {}
+    for name, data in modalities.items():
+        own = with_categories(data, categories_in((settings or {}).get(name) or {}))
+        tables[name] = read_modality(name, own, id_col=id_col, time_col=time_col, member_col=member_col)
+    return tables
+
+
+def settings_of(encodings: Iterable[Encoding]) -> dict[str, Settings]:
+    """Return the pinned settings by modality."""
+    return {encoding.name: encoding.settings for encoding in encodings}
 
 
 def with_rows(modalities: Mapping[str, Data]) -> Mapping[str, Data]:

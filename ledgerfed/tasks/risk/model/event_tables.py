@@ -15,7 +15,7 @@ from ledgerfed.data.modalities.code_lists import code_column
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.events import Events, is_list, observations
 from ledgerfed.data.modalities.labels import labels, positions
-from ledgerfed.data.modalities.source import Data, open_source
+from ledgerfed.data.modalities.source import Data, open_with_ids
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
 
@@ -25,7 +25,7 @@ _MANY_CASES: Final = 20
 
 def members_by_unit(data: Data, id_col: str, time_col: str, member_col: str | None) -> dict[str, str]:
     """Return the member of each unit of a table of outcomes or cases, "" if it names none."""
-    source = open_source("outcomes", data, (id_col, member_col), time_col)
+    source = open_with_ids("outcomes", data, (id_col, member_col), time_col)
     if (ids := source.find(id_col)) is None:
         return {}
     units, member = labels(source.frame[ids]), source.find(member_col)

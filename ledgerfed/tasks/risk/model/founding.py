@@ -23,7 +23,7 @@ from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
-from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, predictors_of, roles_of
+from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
 
@@ -95,8 +95,9 @@ def survey(
     With a horizon and `from_entry`, the hazard will depend on the time since entry.
     """
     own, chosen, notes = chosen_modality(options.encoders), dict(options.encoders), list[str]()
-    data = joined(data, own, roles_of(data, options.outcome, options.horizon, member_col))
-    tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col))
+    roles = roles_of(data, options.outcome, options.horizon, member_col)
+    data = joined(data, own, knowing(roles, chosen.get(own or "")))
+    tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col, chosen))
     if own is not None:
         tables[own], chosen[own], notes = predictors_of(tables[own], chosen[own])
     require_known([*options.encoders, *options.units], [*tables])

@@ -15,6 +15,7 @@ from typing import Any, Final
 from ledgerfed.data.modalities.columns import OwnColumns, chosen_columns, unusable, without_columns
 from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.labels import listed
+from ledgerfed.data.modalities.named import categories_in, named_in
 from ledgerfed.data.modalities.patient_table import PatientTable, Roles, open_patients
 from ledgerfed.data.modalities.source import Data, Source
 from ledgerfed.errors import InvalidValueError
@@ -101,11 +102,22 @@ def roles_of(data: RiskData, outcome: str, horizon: object, member_col: str | No
     return Roles(outcome, data.id_col, data.time_col, member_col, survival=bool(horizon))
 
 
+def knowing(roles: Roles, settings: Mapping[str, Any] | None) -> Roles:
+    """Return the roles with the predictors and categories that the attributes' settings name, if any."""
+
+    def each(names: Iterable[str]) -> tuple[str, ...]:
+        return tuple(part for name in names for part in (name, *name.split(",")))
+
+    named, categories = named_in(settings or {}), categories_in(settings or {})
+    return replace(roles, predictors=each(named), categories=each(categories))
+
+
 def joined_by(basis: RiskBasis, data: RiskData, member_col: str | None = None) -> RiskData:
     """Return `joined` for a federation that exists."""
     own, roles = own_encoding(basis.encodings), roles_of(data, basis.outcome, basis.horizon, member_col)
     if own is None or own.name in data.modalities:
         return data
+    roles = knowing(roles, own.settings)
     if data.modalities and not has_predictors(own, open_patients("outcomes", data.outcomes, roles).source):
         return data  # the member lacks this modality
     return joined(data, own.name, roles)
@@ -113,9 +125,9 @@ def joined_by(basis: RiskBasis, data: RiskData, member_col: str | None = None) -
 
 def with_ids(basis: RiskBasis, data: RiskData) -> Data:
     """Return the table of outcomes; if it has the attributes too, with ids or row numbers under `id_col`."""
-    if own_encoding(basis.encodings) is None:
+    if (own := own_encoding(basis.encodings)) is None:
         return data.outcomes
-    roles = roles_of(data, basis.outcome, basis.horizon)
+    roles = knowing(roles_of(data, basis.outcome, basis.horizon), own.settings)
     return _with_usual_id(open_patients("outcomes", data.outcomes, roles)).source
 
 
@@ -124,6 +136,7 @@ def for_test(basis: RiskBasis, data: RiskData, member_col: str) -> RiskData:
     own, roles = own_encoding(basis.encodings), roles_of(data, basis.outcome, basis.horizon, member_col)
     if own is None:
         return data
+    roles = knowing(roles, own.settings)
     cases, modalities = as_asked(basis, data.outcomes, data.modalities, roles)
     table = _with_usual_id(open_patients("outcomes", data.outcomes, roles))
     if cases is not None and has_predictors(own, table.source) and modalities.keys() == {own.name}:
@@ -151,6 +164,7 @@ def as_asked(
     own = own_encoding(basis.encodings)
     if own is None or not isinstance(modalities, Mapping):
         return cases, modalities
+    roles = knowing(roles, own.settings)
     if cases is not None:
         table = _with_usual_id(open_patients("cases", cases, roles))
         if has_predictors(own, table.source):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
@@ -17,6 +17,7 @@ from ledgerfed.data.modalities.patient_table import Roles
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import NotFoundError
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -24,7 +25,14 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
 from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, without
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.data import Tables, encode_asked, notes_of, read_tables, with_rows
+from ledgerfed.tasks.risk.model.data import (
+    Tables,
+    encode_asked,
+    notes_of,
+    read_tables,
+    settings_of,
+    with_rows,
+)
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.imputation import completed, patterns
 from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
@@ -135,7 +143,7 @@ class Predictor:
         normal_quantile(level)
         roles = Roles(self.basis.outcome, id_col, time_col, survival=bool(self.basis.horizon))
         cases, modalities = as_asked(self.basis, cases, modalities, roles)
-        tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
+        tables, found, frame = asked_cases(cases, modalities, id_col, time_col, self.basis.encodings)
         tables, found, frame, left_out = for_prediction(tables, found, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, found, work, modalities.keys())
         found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
@@ -234,10 +242,14 @@ def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
 
 
 def asked_cases(
-    cases: Data | None, modalities: Mapping[str, Data], id_col: str, time_col: str
+    cases: Data | None,
+    modalities: Mapping[str, Data],
+    id_col: str,
+    time_col: str,
+    encodings: Iterable[Encoding] = (),
 ) -> tuple[Tables, Cases, pd.DataFrame]:
     """Return the tables, the cases, and their ids and times as given; by default each unit at its newest."""
-    tables = read_tables(with_rows(modalities), id_col, time_col)
+    tables = read_tables(with_rows(modalities), id_col, time_col, settings=settings_of(encodings))
     if cases is None:
         return tables, *latest_cases(tables.values(), id_col=id_col, time_col=time_col)
     found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)

@@ -42,6 +42,7 @@ from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
 from ledgerfed.tasks.risk.model.one_table import (
     chosen_modality,
     joined,
+    knowing,
     own_columns,
     roles_of,
     with_own_columns,
@@ -130,9 +131,8 @@ def simulate_risk(
     data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)
     settings = OwnSettings.of(data, columns, member_col)
     settings.require_known(data.modalities)
-    data = joined(
-        settings.applied(data), chosen_modality(encoders), roles_of(data, outcome, horizon, member_col)
-    )
+    own, roles = chosen_modality(encoders), roles_of(data, outcome, horizon, member_col)
+    data = joined(settings.applied(data), own, knowing(roles, encoders.get(own or "")))
     with shown.work() as work:
         found = survey(data, options, work, member_col)
     members = members_of(found.outcomes, member_col, on_ledger=home is not None)

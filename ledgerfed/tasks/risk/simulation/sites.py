@@ -23,7 +23,15 @@ from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
-from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
+from ledgerfed.tasks.risk.model.data import (
+    RiskData,
+    Tables,
+    encode_asked,
+    labelled,
+    read_tables,
+    settings_of,
+    with_rows,
+)
 from ledgerfed.tasks.risk.model.event_tables import without_lacking
 from ledgerfed.tasks.risk.model.founding import Survey
 from ledgerfed.tasks.risk.model.one_table import as_asked, for_test, roles_of
@@ -128,7 +136,8 @@ class Sites:
         )
 
     def _tables(self, modalities: Mapping[str, Data]) -> Tables:
-        return read_tables(modalities, **self._columns, member_col=self.member_col)
+        data, settings = self.data, settings_of(self.basis.encodings)
+        return read_tables(modalities, data.id_col, data.time_col, self.member_col, settings)
 
     def encoded(
         self, cases: Data | None, modalities: Mapping[str, Data] | None

@@ -21,7 +21,7 @@ from ledgerfed.data.modalities.encoder import ModalityTable, Texts
 from ledgerfed.data.modalities.labels import counted, labels, listed
 from ledgerfed.data.modalities.read import read_modality
 from ledgerfed.data.modalities.same_ids import plain, spellings
-from ledgerfed.data.modalities.source import open_source
+from ledgerfed.data.modalities.source import open_with_ids
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets
 from ledgerfed.node.runtime.health.concerns import concerns_in
@@ -197,5 +197,5 @@ def _ids_of_outcomes(data: RiskData) -> Texts:
             "this member's table has no ids; delete the patient's row from it, and the node leaves it out of "
             "all further updates"
         )
-    source = open_source("outcomes", data.outcomes, (data.id_col,), data.time_col)
+    source = open_with_ids("outcomes", data.outcomes, (data.id_col,), data.time_col)
     return labels(source.frame[source.require(data.id_col, "the id of the patient or machine")])
