@@ -1,0 +1,250 @@
+"""The table of a simulation, with everybody's rows, as one row for each patient.
+
+Rules:
+- ids, visits, missing values and dates are read as a site reads them (`site_file`). The same id at two
+  members is two patients;
+- a column keeps its type, unless it is text that holds dates, or numbers beside codes for a missing value. A
+  file's numbers with units or limits are numbers too, and its value labels are in the order of their codes;
+- only the columns that are asked for are looked at.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, lru_cache, partial
+from typing import Any, Final
+
+import narwhals as nw
+import numpy as np
+import pandas as pd
+
+from ledgerfed.data.modalities.cells import read_cells
+from ledgerfed.data.modalities.id_columns import ID_HEADINGS, find_ids, has_long_numbers, key_columns
+from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.modalities.patient_rows import PatientRows, event_column, patient_rows, without_ids
+from ledgerfed.data.modalities.source import Source, as_pandas, find_name, has_value_labels, open_as_written
+from ledgerfed.data.tables.frame_columns import holds_text, opened, require_columns
+from ledgerfed.data.tables.value_labels import Labelled
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.tasks.statistics.columns import holds_dates, numbers_as_read, read_days, without_missing_words
+from ledgerfed.tasks.statistics.site_file import SiteSettings
+
+_FRAME: Final = "the table"
+_IN_A_DATABASE: Final = "patients"
+_CLASSES: Final = 10
+"""With so few different numbers, a cell such as >3 is rather a class than a limit."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Patients:
+    """A `frame` with a row for each patient, whose `dates` are days since 1970, and `notes` on reading it.
+
+    `doubts` say of the columns that stay text among many numbers which cell is in the way, with its row.
+    """
+
+    frame: nw.DataFrame[Any]
+    dates: frozenset[str]
+    notes: tuple[str, ...]
+    doubts: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, eq=False)
+class PooledTable:
+    """The rows of all members; made by `open_pooled`. `_read` opens a file for some categories."""
+
+    _table: nw.DataFrame[Any]
+    _rows: PatientRows
+    _member_col: str
+    _settings: SiteSettings
+    _read: Callable[[frozenset[str]], Source] | None
+
+    @property
+    def columns(self) -> Sequence[str]:
+        """The names of the columns."""
+        return self._table.columns
+
+    @cached_property
+    def members(self) -> nw.Series[Any]:
+        """The member of each patient."""
+        if not self._rows.repeats:
+            return self._table[self._member_col]
+        members = self._rows.keys[self._member_col].iloc[self._rows.first].reset_index(drop=True)
+        return nw.from_native(members, series_only=True)
+
+    def patients(
+        self,
+        wanted: Mapping[str, str | None],
+        *,
+        visit: str | None,
+        may_be_dates: Collection[str],
+        categories: Collection[str],
+    ) -> Patients:
+        """Return the `wanted` columns, each at its own visit if it has one, and else at `visit` if need be.
+
+        Nothing is taken for missing in the `categories`.
+        Raises:
+            InvalidValueError: a patient's rows differ and no visit decides; a visit or a column is not there;
+                or a date or a file's number can mean two things.
+        """
+        source = None if self._read is None else self._read(frozenset(categories) & {*wanted})
+        table, rows = self._table if source is None else opened(source.frame), self._rows
+        for name in wanted:
+            require_columns(table, columns=name)
+        keys = (self._member_col, rows.id_col, rows.visit_col)
+        notes = [*(() if source is None else self._settings.notes_on(source, (*wanted, *keys))), *rows.notes]
+        changed, dates, doubts = dict[str, pd.Series](), set[str](), dict[str, str]()
+        is_joined = rows.repeats or any(own is not None for own in wanted.values())
+        for name, own_visit in wanted.items():
+            if not (is_joined or holds_text(table, name) or table[name].dtype.is_temporal()):
+                continue
+            cells = given = _in_pandas(table, name)
+            place = f"{rows.origin}, {name!r}"
+            if name in may_be_dates and holds_dates(cells):
+                cells, said = read_days(cells, place)
+                dates.add(name)
+            elif name in categories:
+                cells, said = _by_code(cells), []
+            else:
+                cells, said = _as_numbers(cells, place, source, name)
+                doubts |= {name: doubt} if cells is given and (doubt := _typing_error(cells, place)) else {}
+                cells = _by_code(cells)
+            chosen, on_visits = rows.rows_for(name, cells, own_visit=own_visit, visit=visit)
+            notes += [*said, *on_visits]
+            if is_joined or cells is not given:
+                changed[name] = rows.cells_at(cells, chosen).reset_index(drop=True)
+        frame = opened(pd.DataFrame(changed)) if is_joined else _with_columns(table.select(*wanted), changed)
+        return Patients(frame, frozenset(dates), tuple(notes), doubts)
+
+
+def open_pooled(data: Any, *, member_col: str, id_col: str | None, visit_col: str | None) -> PooledTable:
+    """Return a frame, or the table at a path with the column settings beside it.
+
+    Of a database, the table `patients` is read. `id_col` and `visit_col` are as in `AnalysisPlan`.
+    Raises:
+        NotFoundError: there is no such file.
+        InvalidValueError: it is no table, lacks a named column, or has visits and no ids.
+    """
+    for option, name in (("id_col", id_col), ("visit_col", visit_col)):
+        if not isinstance(name, str | None):
+            raise InvalidValueError(f'{option} is the name of one column, such as "record"; got {name!r:.80}')
+    settings, read, source = SiteSettings({}), None, None
+    if isinstance(data, str | os.PathLike):
+        settings = SiteSettings.beside(os.fspath(data))
+        read = _reader(os.fspath(data), settings, settings.own(member_col, id_col, visit_col, *ID_HEADINGS))
+        source = read(frozenset())
+    table = opened(data if source is None else source.frame)
+    member_col = _own_name(table, "member_col", member_col)
+    id_col = id_col and _own_name(table, "id_col", id_col)
+    visit_col = visit_col and _own_name(table, "visit_col", visit_col)
+    if id_col is None and source is not None:
+        id_col = settings.id_column(source)
+    rows = _patient_rows(_FRAME if source is None else source.origin, table, member_col, id_col, visit_col)
+    return PooledTable(table, rows, member_col, settings, read)
+
+
+def _own_name(table: nw.DataFrame[Any], option: str, name: str) -> str:
+    found = find_name(table.columns, str(name)) or name
+    require_columns(table, **{option: found})
+    return found
+
+
+def _reader(place: str, settings: SiteSettings, keys: list[str]) -> Callable[[frozenset[str]], Source]:
+    """Return what opens a file for some categories; only one with value labels is read again for that."""
+
+    @lru_cache(maxsize=2)
+    def read(categories: frozenset[str]) -> Source:
+        kept = [*keys, *settings.own(*categories)]
+        written = partial(
+            open_as_written,
+            _IN_A_DATABASE,
+            place,
+            time_col="",
+            timed=False,
+            keeps=lambda column, *_: find_name(kept, column) is not None,
+        )
+        source = written(texts=keys)
+        if long := [name for name, cells in source.frame.items() if has_long_numbers(cells.to_numpy())]:
+            source = written(texts=[*keys, *long])
+        return settings.applied(source)
+
+    return read if has_value_labels(place) else lambda _: read(frozenset())
+
+
+def _patient_rows(
+    origin: str, table: nw.DataFrame[Any], member_col: str, id_col: str | None, visit_col: str | None
+) -> PatientRows:
+    needed = {*key_columns(table.columns), member_col, id_col, visit_col}
+    keys = pd.DataFrame({name: _in_pandas(table, name) for name in table.columns if name in needed})
+    found = find_ids(keys, member=member_col, visit=visit_col) if id_col is None else id_col or None
+    rows = patient_rows(
+        origin, keys, id_col=found, visit_col=visit_col or event_column(keys), member=member_col
+    )
+    if found is not None or id_col == "":
+        return rows
+    return replace(rows, notes=without_ids(origin, keys, member_col, has_visits=bool(visit_col)))
+
+
+def _in_pandas(table: nw.DataFrame[Any], name: str) -> pd.Series:
+    """Return a column with its rows numbered from 0, and with its levels in the order that they have."""
+    cells, kind = as_pandas(name, table.select(name).to_native())[name], table[name].dtype
+    if not table.implementation.is_pandas() and kind in (nw.Categorical, nw.Enum):
+        levels = kind.categories if isinstance(kind, nw.Enum) else sorted(cells.dropna().unique(), key=str)
+        cells = pd.Series(pd.Categorical(cells.astype(object), levels))
+    return cells.reset_index(drop=True)
+
+
+def _with_columns(table: nw.DataFrame[Any], changed: Mapping[str, pd.Series]) -> nw.DataFrame[Any]:
+    """Return a frame with some columns replaced; in any but pandas, these are numbers."""
+    if table.implementation.is_pandas():
+        frame = table.to_native().reset_index(drop=True)
+        return opened(pd.DataFrame({name: changed.get(name, frame[name]) for name in table.columns}))
+    return table.with_columns(
+        nw.new_series(name, cells.to_numpy(), backend=table.implementation).fill_nan(None)
+        for name, cells in changed.items()
+    )
+
+
+def _by_code(cells: pd.Series) -> pd.Series:
+    """Return value labels as a category in the order of their codes, and other cells as they are."""
+    first = cells.first_valid_index() if cells.dtype == object else None
+    if first is None or not isinstance(cells[first], Labelled):
+        return cells
+    levels = sorted(cells.dropna().unique(), key=lambda cell: getattr(cell, "code", np.inf))
+    return pd.Series(pd.Categorical(cells, pd.Index(levels, dtype=object)))
+
+
+def _as_numbers(cells: pd.Series, place: str, file: Source | None, name: str) -> tuple[pd.Series, list[str]]:
+    """Return text that holds numbers as these, with notes; and any other column as it is."""
+    if cells.dtype.kind != "O" or cells.dtype == "category":
+        return cells, []
+    bare, said = without_missing_words(cells, place)
+    read = read_cells(bare, None if file is None else file.doubts.get(name))
+    if read.labelled or read.texts is None or read.limits is None or read.unread().any():
+        return cells, []
+    numbers = [text for text in read.texts if any(map(str.isdigit, text))]
+    others = {*read.texts} - {*numbers, ""}
+    are_names = any(text.isdecimal() and text != label(int(text)) for text in numbers)
+    are_levels = len(numbers) <= _CLASSES and (read.limits.any() or "none" in map(str.lower, others))
+    is_answer = any(text.lower() in ("yes", "no", "true", "false") for text in others)
+    if len(numbers) < 2 or are_names or are_levels or is_answer or not (said or others or file):
+        return cells, []
+    values, on_cells = numbers_as_read(read, place)
+    return pd.Series(values), [*said, *on_cells]
+
+
+def _typing_error(cells: pd.Series, place: str) -> str | None:
+    """Return a line on the first cell that keeps a column of mostly numbers from being one."""
+    if cells.dtype.kind != "O":
+        return None
+    read = read_cells(cells)
+    unread = read.unread()
+    if read.codes is None or read.texts is None or not 0 < 2 * unread.sum() < len(unread) - _CLASSES:
+        return None
+    wrong = unread & ~read.missing_words()
+    if not wrong.any():
+        return None
+    row = int(wrong[read.codes].argmax())
+    text = read.texts[read.codes[row]]
+    return f"{place}, row {row + 1}: {text!r:.60} is no number; correct it, or empty the cell"
