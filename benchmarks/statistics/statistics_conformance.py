@@ -1,0 +1,91 @@
+"""Compares the statistics task with R on real data, through the public API and with its defaults.
+
+    PYTHONPATH=tests python benchmarks/statistics/statistics_conformance.py [CASE ...] [--misses]
+
+A CASE is a name from tests/support/statistics/conformance_cases.py, or a pattern such as '*-random*'. Each
+gets a line with its worst error, as a share of its limit; a table of the worst errors by method follows.
+The exit code is 1 if a figure misses its limit, or an analysis is refused. R itself is not needed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import sys
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+from math import inf
+
+from support.statistics.conformance import Deviation, analyse, deviations, r_answers
+from support.statistics.conformance_cases import CASES, Case, rows_of
+
+from ledgerfed.errors import LedgerFedError
+
+
+def kind_of(case: Case) -> str:
+    """Return the method under which the table counts a case."""
+    given = case.arguments
+    kind = {"describe": "Table 1", "kaplan_meier": "curves", "glm": "GLM", "cox": "Cox"}[case.method]
+    features = {
+        f"{given.get('site_effects')} site effects": "site_effects" in given,
+        "common baseline": given.get("baseline") == "common",
+        "IPTW": "propensity" in given,
+        "tripled range": case.is_tripled,
+    }
+    return ", ".join([kind, *(name for name, holds in features.items() if holds)])
+
+
+def worst_of(found: Sequence[Deviation]) -> Deviation:
+    return max(found, key=lambda one: one.severity)
+
+
+def measured(case: Case) -> tuple[list[Deviation], int, float]:
+    """Return a case's errors, sums and seconds; a refusal, or a name that the API lacks, is a miss."""
+    rows, start = rows_of(case), time.perf_counter()
+    try:
+        result = analyse(case, rows)
+        seconds = time.perf_counter() - start
+        return [*deviations(case, result, r_answers()[case.name])], len(result.rounds()), seconds
+    except (LedgerFedError, TypeError, AttributeError, KeyError) as error:
+        return [Deviation("no result", repr(error), inf, 0)], 0, time.perf_counter() - start
+
+
+def table_lines(found: Mapping[str, Sequence[Deviation]]) -> Iterator[str]:
+    """Yield each method's worst error of each quantity; what is exact and holds is left out."""
+    worst: dict[tuple[str, str, float], tuple[Deviation, str]] = {}
+    for label, own in found.items():
+        for one in (one for one in own if one.is_miss or (one.limit and not one.quantity.startswith("p of"))):
+            key = kind_of(CASES[label]), one.quantity, one.limit
+            if key not in worst or one.severity > worst[key][0].severity:
+                worst[key] = one, label
+    yield "| method | quantity | worst error | limit | case |"
+    yield "|---|---|---|---|---|"
+    for (kind, quantity, limit), (one, label) in sorted(worst.items()):
+        yield f"| {kind} | {quantity} | {one.error:.2g}{' MISS' * one.is_miss} | {limit:g} | {label} |"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("cases", nargs="*", metavar="CASE", default=["*"])
+    parser.add_argument("--misses", action="store_true", help="print every miss of a case")
+    asked = parser.parse_args()
+    for pattern in asked.cases:
+        if not any(fnmatchcase(label, pattern) for label in CASES):
+            parser.error(f"no case is named {pattern!r}; give a name such as {next(iter(CASES))!r}")
+    found = {}
+    for label in (label for label in CASES if any(fnmatchcase(label, one) for one in asked.cases)):
+        found[label], sums, seconds = measured(CASES[label])
+        worst = worst_of(found[label])
+        verdict = "MISS" if worst.is_miss else "ok"
+        lines = [f"{verdict:4} {label:42} {sums:2} sums {seconds:5.1f} s {worst.severity:5.0%}  {worst}"]
+        lines += [f"       {one}" for one in found[label] if asked.misses and one.is_miss]
+        sys.stdout.write("\n".join(lines) + "\n")
+        sys.stdout.flush()
+    missed = sum(worst_of(own).is_miss for own in found.values())
+    total = f"{len(found) - missed} of {len(found)} cases are within their limits"
+    sys.stdout.write("\n".join(["", *table_lines(found), "", total, ""]))
+    return int(missed > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,260 @@
+# R's answers to the conformance cases, on the pooled rows. scripts/statistics_answers.py runs it:
+#
+#     Rscript statistics_answers.R FOLDER
+#
+# FOLDER holds cases.json and a CSV file for each data set, and gets answers.json. A case's statements run in
+# an environment with its rows `d`, and end with a call of table_one(), curves() or model().
+
+suppressMessages({
+  library(survival)
+  library(sandwich)
+  library(lme4)
+  library(metafor)
+})
+invisible(Sys.setlocale("LC_COLLATE", "C")) # levels are sorted as in Python
+
+# Optimisers run to the end, so that a difference is not R's.
+formals(glm)$control <- quote(glm.control(1e-12, 100))
+lmer <- function(formula, data) {
+  control <- lmerControl("bobyqa", optCtrl = list(rhoend = 1e-10))
+  lme4::lmer(formula, data, REML = TRUE, control = control)
+}
+glmer <- function(formula, data, family) {
+  control <- glmerControl("bobyqa", tolPwrss = 1e-12, optCtrl = list(rhoend = 1e-10, maxfun = 1e5))
+  lme4::glmer(formula, data, family, control = control, nAGQ = 25)
+}
+
+# Rows: derive(), keep() and iptw() change the `d` of the case that calls them.
+
+expressions <- function(...) as.list(substitute(list(...)))[-1]
+
+derive <- function(...) {
+  case <- parent.frame()
+  columns <- expressions(...)
+  case$d[names(columns)] <- lapply(columns, eval, case$d, case)
+}
+
+# Keeps the rows for which every condition is TRUE, and notes how many remain after each.
+keep <- function(...) {
+  case <- parent.frame()
+  case$flow <- nrow(case$d)
+  for (condition in expressions(...)) {
+    case$d <- droplevels(case$d[which(eval(condition, case$d, case)), ])
+    case$flow <- c(case$flow, nrow(case$d))
+  }
+}
+
+# Keeps the rows that are complete for the propensity model and the further columns, and adds weights `w`.
+iptw <- function(formula, estimand, ...) {
+  case <- parent.frame()
+  d <- case$d[complete.cases(case$d[c(all.vars(formula), as.character(expressions(...)))]), ]
+  fit <- glm(formula, binomial, d)
+  p <- fitted(fit)
+  treated <- fit$y == 1
+  d$w <- switch(estimand, ATE = ifelse(treated, 1 / p, 1 / (1 - p)), ATT = ifelse(treated, 1, p / (1 - p)))
+  case$d <- d
+  case$balance <- lapply(as.data.frame(design(fit)), function(x) {
+    spread <- if (all(x %in% 0:1)) function(x) mean(x) * (1 - mean(x)) else var
+    sd <- sqrt((spread(x[treated]) + spread(x[!treated])) / 2)
+    smd <- function(w) (weighted.mean(x[treated], w[treated]) - weighted.mean(x[!treated], w[!treated])) / sd
+    list(smd_before = smd(rep(1, nrow(d))), smd_after = smd(d$w))
+  })
+}
+
+# Frequency weights: the answer on rows that are repeated so often. `nobs` counts the rows as they were.
+repeated <- function(counts, answer) {
+  case <- parent.frame()
+  rows <- nrow(case$d)
+  case$d <- case$d[rep(seq_len(rows), eval(substitute(counts), case$d)), ]
+  stopifnot("a row is incomplete" = answer$nobs == nrow(case$d)) # the answer is evaluated only now
+  modifyList(answer, list(nobs = rows))
+}
+
+bands <- function(x, edges) cut(x, edges, sprintf("(%g, %g]", head(edges, -1), edges[-1]))
+days_between <- function(start, end) as.numeric(as.Date(end) - as.Date(start))
+
+# Table 1
+
+mean_of_pairs <- function(groups, distance) mean(combn(groups, 2, function(two) distance(two[[1]], two[[2]])))
+
+smd_of_numbers <- function(a, b) abs(mean(a) - mean(b)) / sqrt((var(a) + var(b)) / 2)
+
+# Yang and Dalton's, with a generalised inverse for levels that both groups lack, as in the package tableone.
+smd_of_levels <- function(a, b) {
+  shares <- lapply(list(a, b), function(x) as.vector(proportions(table(x)))[-1])
+  covariances <- lapply(shares, function(p) diag(p, length(p)) - outer(p, p))
+  axes <- eigen((covariances[[1]] + covariances[[2]]) / 2, symmetric = TRUE)
+  along <- crossprod(axes$vectors, shares[[1]] - shares[[2]])
+  sqrt(sum((along^2 / axes$values)[axes$values > 1e-12]))
+}
+
+described <- function(x) {
+  missing <- sum(is.na(x))
+  x <- x[!is.na(x)]
+  if (is.factor(x)) return(list(missing = missing, levels = as.list(table(x))))
+  quartiles <- setNames(quantile(x, 1:3 / 4, type = 7), c("q25", "median", "q75"))
+  c(list(missing = missing, count = length(x), mean = mean(x), sd = sd(x)), quartiles)
+}
+
+table_one <- function(..., by = NULL) {
+  d <- parent.frame()$d
+  group <- eval(substitute(by), d)
+  if (!is.null(group)) d <- d[!is.na(group), ]
+  columns <- expressions(...)
+  names(columns) <- sapply(columns, all.vars)
+  list(nobs = nrow(d), columns = lapply(columns, function(column) {
+    x <- eval(column, d)
+    if (is.null(group)) return(list(groups = list(all = described(x))))
+    groups <- split(x, group[!is.na(group)])
+    smd <- mean_of_pairs(lapply(groups, na.omit), if (is.factor(x)) smd_of_levels else smd_of_numbers)
+    list(groups = lapply(c(groups, list(all = x)), described), smd = smd)
+  }))
+}
+
+# Curves
+
+# `steps` has the counts at each time of an event, which give the whole curve in a quarter of the bytes.
+curve <- function(rows, times) {
+  fit <- survfit(Surv(time, event) ~ 1, rows, conf.type = "log-log")
+  median <- lapply(quantile(fit, 0.5), unname)
+  step <- fit$n.event > 0
+  answer <- list(
+    rows = nrow(rows),
+    ten_at_risk_until = sort(rows$time, decreasing = TRUE)[10],
+    medians = list(median = median$quantile, lower = median$lower, upper = median$upper),
+    steps = lapply(list(time = fit$time[step], at_risk = fit$n.risk[step], events = fit$n.event[step]), I)
+  )
+  if (is.null(times)) return(answer)
+  at <- summary(fit, times, extend = TRUE)
+  at <- list(time = at$time, at_risk = at$n.risk, survival = at$surv, lower = at$lower, upper = at$upper)
+  c(answer, list(at_times = lapply(at, I)))
+}
+
+log_rank <- function(formula, rows) {
+  test <- survdiff(formula, rows)
+  list(statistic = test$chisq, df = sum(rowSums(as.matrix(test$exp)) > 0) - 1)
+}
+
+curves <- function(time, event, by = "all", times = NULL) {
+  columns <- substitute(data.frame(time = t, event = e, group = g, site), list(
+    t = substitute(time), e = substitute(event), g = substitute(by)
+  ))
+  rows <- na.omit(eval(columns, parent.frame()$d))
+  answer <- list(nobs = nrow(rows), groups = lapply(split(rows, rows$group, drop = TRUE), curve, times))
+  if (length(answer$groups) == 1) return(answer)
+  answer$logrank <- log_rank(Surv(time, event) ~ group, rows)
+  # Where no site has two groups, there is no test within sites.
+  if (any(rowSums(table(rows$site, rows$group) > 0) > 1)) {
+    answer$stratified_logrank <- log_rank(Surv(time, event) ~ group + strata(site), rows)
+  }
+  answer
+}
+
+# Regressions
+
+# statsmodels' names for R's names of coefficients.
+renamed <- function(terms, fit) {
+  frame <- model.frame(fit)
+  spelled <- function(name) {
+    name <- sub("^([A-Za-z0-9]+\\.[A-Za-z0-9.]+)$", 'Q("\\1")', name)
+    name <- sub("^factor\\(", "C(", name)
+    name <- sub('^relevel\\((.*), "(.*)"\\)$', 'C(\\1, Treatment("\\2"))', name)
+    name <- sub("^(log|log1p|sqrt)\\(", "np.\\1(", name)
+    sub("^", " ** ", name, fixed = TRUE)
+  }
+  known <- c("(Intercept)" = "Intercept")
+  for (name in names(frame)) {
+    levels <- levels(frame[[name]])
+    known[paste0(name, levels)] <- paste0(spelled(name), if (length(levels)) sprintf("[T.%s]", levels))
+  }
+  vapply(strsplit(terms, ":"), function(parts) paste(known[parts], collapse = ":"), "")
+}
+
+# The columns of the terms, without any intercept.
+design <- function(fit) {
+  x <- model.matrix(fit)
+  x <- x[, !grepl("^\\(Intercept|^factor\\(site", colnames(x)), drop = FALSE]
+  colnames(x) <- renamed(colnames(x), fit)
+  x
+}
+
+# A site's own estimate of the last column of x, and its standard error, which is robust if the model's is.
+own_estimate <- function(fit, frame, x, is_robust) {
+  y <- model.response(frame)
+  known <- if (is.null(model.offset(frame))) numeric(nrow(x)) else model.offset(frame)
+  own <- if (inherits(fit, "coxph")) {
+    stratum <- c(frame[startsWith(names(frame), "strata(")], list(rep(1, nrow(x))))[[1]]
+    coxph(y ~ x + offset(known) + strata(stratum), control = coxph.control(1e-11, iter.max = 100))
+  } else {
+    glm(y ~ x + offset(known), family(fit))
+  }
+  last <- length(coef(own))
+  unname(c(coef(own)[last], sqrt(diag(if (is_robust) vcovHC(own, "HC0") else vcov(own)))[last]))
+}
+
+# An estimate that runs to infinity stops with a standard error in the thousands; a finite one with a few.
+LARGEST_SE <- 100
+
+pooled_in_two_stages <- function(term, fit, site, is_robust) {
+  frame <- model.frame(fit)
+  x <- design(fit)
+  x <- x[, c(setdiff(colnames(x), term), term), drop = FALSE] # last, it is NA unless the site identifies it
+  own <- sapply(split(seq_along(site), site), function(i) {
+    if (length(unique(x[i, term])) == 1) c(NA, NA) else own_estimate(fit, frame[i, ], x[i, , drop = FALSE], is_robust)
+  })
+  is_linear <- !inherits(fit, "coxph") && family(fit)$family == "gaussian"
+  unit <- (if (is_linear) sigma(fit) else 1) / sd(x[, term])
+  own <- own[, which(is.finite(own[1, ]) & own[2, ] > 0 & own[2, ] < LARGEST_SE * unit)]
+  pooled <- rma(own[1, ], sei = own[2, ], method = "DL")
+  with(pooled, list(sites = k, df = k - 1, Q = QE, I2 = I2 / 100, tau2 = tau2, coef = beta[1], se = se))
+}
+
+proportional_hazards <- function(fit, transform) {
+  table <- cox.zph(fit, transform, terms = FALSE)$table
+  rownames(table) <- c(renamed(head(rownames(table), -1), fit), "GLOBAL")
+  apply(table, 1, function(row) list(statistic = row[["chisq"]], df = row[["df"]]))
+}
+
+model <- function(fit, cov_type = "nonrobust", two_stage = NULL, zph = NULL) {
+  site <- as.character(parent.frame()$d[rownames(model.frame(fit)), "site"])
+  is_mixed <- inherits(fit, "merMod")
+  covariance <- switch(cov_type,
+    # At an SD of 0 lme4 keeps no Hessian; the slopes are then uncorrelated with the SD, so none is needed.
+    nonrobust = if (inherits(fit, "glmerMod")) vcov(fit, use.hessian = !isSingular(fit)) else vcov(fit),
+    cluster = vcovCL(fit, site, type = "HC0"),
+    vcovHC(fit, cov_type)
+  )
+  params <- if (is_mixed) fixef(fit) else coef(fit)
+  of_sites <- startsWith(names(params), "factor(site)")
+  shown <- names(params)[!of_sites & !(any(of_sites) & names(params) == "(Intercept)")]
+  by_term <- function(values) as.list(setNames(values[shown], renamed(shown, fit)))
+  bse <- sqrt(diag(as.matrix(covariance)))
+  answer <- list(nobs = length(site), params = by_term(params), bse = by_term(bse))
+  if (is_mixed) answer$site_sd <- unname(attr(VarCorr(fit)$site, "stddev"))
+  if (inherits(fit, "glm") && family(fit)$family == "poisson" && all(weights(fit) == 1)) {
+    answer$dispersion <- sum(residuals(fit, "pearson")^2) / df.residual(fit)
+  }
+  if (!is.null(zph)) answer$ph_test <- proportional_hazards(fit, zph)
+  if (!is.null(two_stage)) answer$heterogeneity <- Map(pooled_in_two_stages, two_stage, list(fit), list(site), cov_type != "nonrobust")
+  answer
+}
+
+answer_to <- function(case, folder) {
+  d <- read.csv(file.path(folder, paste0(case$data, ".csv")), na.strings = "", stringsAsFactors = TRUE)
+  scope <- list2env(list(d = transform(d, row = seq_len(nrow(d)))), parent = globalenv())
+  told <- function(condition) message(case$name, ": ", trimws(conditionMessage(condition)))
+  answer <- withCallingHandlers(eval(parse(text = case$r), scope), error = told, warning = function(warning) {
+    told(warning)
+    invokeRestart("muffleWarning")
+  })
+  if (!is.null(scope$flow)) answer$flow <- c(scope$flow, answer$nobs)
+  answer$balance <- scope$balance
+  c(list(checksum = case$checksum), answer)
+}
+
+folder <- commandArgs(TRUE)[1]
+cases <- jsonlite::read_json(file.path(folder, "cases.json"))
+packages <- c("survival", "sandwich", "lme4", "metafor", "jsonlite")
+versions <- c(R = format(getRversion()), Map(function(name) packageDescription(name)$Version, packages))
+found <- list(versions = versions, answers = lapply(cases, answer_to, folder))
+jsonlite::write_json(found, file.path(folder, "answers.json"), auto_unbox = TRUE, digits = I(8), na = "null")

@@ -1,0 +1,323 @@
+"""Runs a case through the public API, and measures how far its result is from the pooled answer.
+
+Rules:
+- an answer has the shape that scripts/statistics_answers.R writes, and whatever it holds is compared;
+- a figure that is NaN or absent, where the answer has one, is infinitely far from it;
+- estimates of a curve count where ten or more are at risk. At an asked time they must be given in any case;
+- a level that is a whole number may be spelled 1 or 1.0.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from functools import cache
+from math import ceil, floor, inf, isnan, nan, sqrt
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from scipy.special import chdtrc, ndtri
+
+import ledgerfed as lf
+from support.statistics.conformance_cases import Case
+
+R_ANSWERS = Path(__file__).parents[2] / "tasks/statistics/conformance/r_answers.json"
+
+EXACT = 1e-6
+"""What counts as exact for a figure that is no count; R's answers have eight digits."""
+EXACT_FIT, APPROXIMATE_FIT = (0.01, 0.01), (0.1, 0.02)
+"""Of a coefficient in standard errors, and of a standard error as a share."""
+SURVIVAL, INTERVAL, MEDIAN = 0.01, 0.015, 0.12
+LOG_RANK = {"logrank": 0.1, "stratified_logrank": EXACT}
+PH_TEST = {"identity": 0.01, "km": 0.05, "common": 0.15}
+"""Like those of the log-rank tests, these limits are of the statistic's root."""
+QUARTILE, TRIPLED_QUARTILE = 0.15, 0.3
+SHARE = 0.01
+"""Of Q, I², tau², the random-effects estimate, the dispersion and a random intercept's SD."""
+SITE_SD, BALANCE = 0.002, 0.005
+FEWEST_AT_RISK, FEWEST_FOR_RANDOM_EFFECTS = 10, 5
+
+Answer = Mapping[str, Any]
+Result = lf.Description | lf.SurvivalCurves | lf.RegressionResult
+
+
+@dataclass(frozen=True, slots=True)
+class Deviation:
+    """The `error` of a `quantity` beside its `limit`; `place` names the term, group or time."""
+
+    quantity: str
+    place: str
+    error: float
+    limit: float
+
+    def __str__(self) -> str:
+        place = f" ({self.place})" if self.place else ""
+        return f"{self.quantity}{place}: {self.error:.2g}, limit {self.limit:g}"
+
+    @property
+    def is_miss(self) -> bool:
+        """Whether it is beyond its limit."""
+        return not self.error <= self.limit
+
+    @property
+    def severity(self) -> float:
+        """The error as a share of its limit."""
+        if self.limit and not isnan(self.error):
+            return self.error / self.limit
+        return inf if self.is_miss else 0.0
+
+
+@cache
+def r_answers() -> Mapping[str, Answer]:
+    """Return R's answers by the cases' names."""
+    return json.loads(R_ANSWERS.read_text("utf-8"))["answers"]
+
+
+def analyse(case: Case, rows: pd.DataFrame) -> Result:
+    """Return ledgerfed's result, with its defaults for all that the case does not name."""
+    columns: dict[str, Any] = dict(case.derived)
+    for name in case.spans if case.is_tripled else ():
+        low = floor(rows[name].min()) if case.method == "describe" else 0
+        columns[name] = {"range": [low, low + ceil(3 * (rows[name].max() - low))]}
+    study = lf.simulate_statistics(rows, member_col="site", columns=columns or None)
+    return getattr(study, case.method)(**case.arguments)
+
+
+def deviations(case: Case, result: Result, answer: Answer) -> Iterator[Deviation]:
+    """Yield every error of a result beside its limit."""
+    yield Deviation("rows", "", abs(result.nobs - answer["nobs"]), 0)
+    yield from {"describe": _table_one, "kaplan_meier": _curves}.get(case.method, _fit)(case, result, answer)
+    if "flow" in answer:
+        yield from _flow(result.flow, answer["flow"])
+
+
+def misses(case: Case, rows: pd.DataFrame, answer: Answer) -> list[str]:
+    """Run a case, and return a line for each error beyond its limit, the worst first."""
+    missed = [one for one in deviations(case, analyse(case, rows), answer) if one.is_miss]
+    return [str(one) for one in sorted(missed, key=lambda one: -one.severity)]
+
+
+def exact_curve(steps: Answer, times: Iterable[float]) -> pd.DataFrame:
+    """Return Kaplan and Meier's `survival` at `times`, and Greenwood's 95 % interval on the log-log scale.
+
+    `steps` has each `time` of an event, with those `at_risk` and the `events`. An interval of 0 or 1 is NaN.
+    """
+    at_risk, events = (np.array(steps[key], float) for key in ("at_risk", "events"))
+    passed = np.searchsorted(steps["time"], [*times], side="right")
+    with np.errstate(divide="ignore", invalid="ignore"):
+        survival = np.r_[1, np.cumprod(1 - events / at_risk)][passed]
+        variance = np.r_[0, np.cumsum(events / at_risk / (at_risk - events))][passed]
+        power = np.exp(ndtri(0.975) * np.sqrt(variance) / -np.log(survival))
+        ends = pd.DataFrame({"lower": survival**power, "upper": survival ** (1 / power)})
+    return ends.where(pd.Series((survival > 0) & (survival < 1)), axis=0).assign(survival=survival)
+
+
+def _plain(name: object) -> str:
+    return re.sub(r"(?<=\d)\.0(?=\]|$)", "", str(name))
+
+
+def _by(table: pd.DataFrame, column: str) -> dict[str, pd.DataFrame]:
+    return {_plain(name): own for name, own in table.groupby(column, sort=False)}
+
+
+def _records(table: pd.DataFrame, column: str) -> dict[str, dict[str, Any]]:
+    return {_plain(row[column]): row for row in table.to_dict("records")}
+
+
+def _names(quantity: str, ours: Iterable[str], theirs: Iterable[str]) -> Deviation:
+    """Return how many names only one side has."""
+    odd = sorted({*ours} ^ {*theirs})
+    return Deviation(quantity, ", ".join(odd), len(odd), 0)
+
+
+def _share(ours: float, theirs: float, least: float = 0.0) -> float:
+    """Return the error as a share of the answer, or of `least` where the answer is nearer to 0."""
+    return abs(ours - theirs) / max(abs(theirs), least)
+
+
+def _flow(flow: pd.DataFrame, remaining: list[int]) -> Iterator[Deviation]:
+    yield Deviation("steps of the flow", "", abs(len(flow) - len(remaining)), 0)
+    removed = [0, *-np.diff(remaining)]
+    for row, gone, left in zip(flow.to_dict("records"), removed, remaining, strict=False):
+        error = abs(row["removed"] - gone) + abs(row["remaining"] - left)
+        yield Deviation("rows of the flow", row["step"], error, 0)
+
+
+def _test(quantity: str, place: str, ours: Answer, theirs: Answer, limit: float) -> Iterator[Deviation]:
+    """Yield the errors of a chi-square test; the p-value must be that of our own statistic."""
+    root = sqrt(ours["statistic"]) if ours["statistic"] >= 0 else nan
+    yield Deviation(f"root of {quantity}", place, abs(root - sqrt(theirs["statistic"])), limit)
+    yield Deviation(f"df of {quantity}", place, abs(ours["df"] - theirs["df"]), 0)
+    yield Deviation(f"p of {quantity}", place, abs(ours["p"] - chdtrc(ours["df"], ours["statistic"])), EXACT)
+
+
+# Table 1
+
+
+def _table_one(case: Case, result: lf.Description, answer: Answer) -> Iterator[Deviation]:
+    columns = _by(result.table, "column")
+    yield _names("columns", columns, answer["columns"])
+    usual = TRIPLED_QUARTILE if case.is_tripled else QUARTILE
+    for column in (name for name in answer["columns"] if name in columns):
+        groups, theirs = _by(columns[column], "group"), answer["columns"][column]
+        yield _names("groups", groups, theirs["groups"])
+        for group in (name for name in theirs["groups"] if name in groups):
+            place, shown, wanted = f"{column}, {group}", groups[group], theirs["groups"][group]
+            yield Deviation(
+                "missing", place, (shown["missing"] - wanted["missing"]).abs().max(skipna=False), 0
+            )
+            if "levels" in wanted:
+                yield from _levels(place, _records(shown, "level"), wanted["levels"])
+            else:
+                yield from _numbers(place, shown.iloc[0], wanted, None if column in case.scores else usual)
+        if "smd" in theirs and "all" in groups:
+            yield Deviation(
+                "SMD", column, (groups["all"]["smd"] - theirs["smd"]).abs().max(skipna=False), EXACT
+            )
+
+
+def _levels(place: str, rows: Answer, counts: Mapping[str, int]) -> Iterator[Deviation]:
+    yield _names("levels", rows, counts)
+    for level in (name for name in counts if name in rows):
+        percent = 100 * counts[level] / sum(counts.values())
+        yield Deviation("count", f"{place}, {level}", abs(rows[level]["count"] - counts[level]), 0)
+        yield Deviation("percent", f"{place}, {level}", abs(rows[level]["percent"] - percent), EXACT)
+
+
+def _numbers(place: str, row: pd.Series, wanted: Answer, limit: float | None) -> Iterator[Deviation]:
+    """Yield the errors of a numeric column; a score has no `limit` of its quartiles."""
+    yield Deviation("count", place, abs(row["count"] - wanted["count"]), 0)
+    yield Deviation("mean", place, _share(row["mean"], wanted["mean"], wanted["sd"]), EXACT)
+    yield Deviation("SD", place, _share(row["sd"], wanted["sd"]), EXACT)
+    for name in ("q25", "median", "q75"):
+        error = abs(row[name] - wanted[name])
+        if limit is None:
+            yield Deviation("quartile of a score", f"{place}, {name}", error, EXACT)
+        else:
+            yield Deviation("quartile in SDs", f"{place}, {name}", error / wanted["sd"], limit)
+
+
+# Curves
+
+
+def _curves(case: Case, result: lf.SurvivalCurves, answer: Answer) -> Iterator[Deviation]:
+    tables = _by(result.table, "group")
+    yield _names("groups", tables, answer["groups"])
+    groups = {name: wanted for name, wanted in answer["groups"].items() if name in tables}
+    for group, wanted in groups.items():
+        yield from _life_table(group, tables[group], wanted)
+    for name in (name for name in LOG_RANK if name in answer):
+        test = getattr(result, name)
+        ours = {"statistic": test.statistic, "df": test.df, "p": test.pvalue}
+        yield from _test(name, "", ours, answer[name], LOG_RANK[name])
+    for group, wanted in groups.items():
+        yield from _medians(group, _records(result.medians, "group")[group], wanted)
+        if "at_times" in wanted:
+            yield from _at_times(group, _by(result.at_times, "group")[group], tables[group], wanted)
+
+
+def _life_table(group: str, table: pd.DataFrame, wanted: Answer) -> Iterator[Deviation]:
+    events = sum(wanted["steps"]["events"])
+    yield Deviation("events", group, abs(table["events"].sum() - events), 0)
+    yield Deviation("censored", group, abs(table["censored"].sum() - (wanted["rows"] - events)), 0)
+    left_before = (table["events"] + table["censored"]).cumsum().shift(fill_value=0)
+    error = (table["at_risk"] + left_before - wanted["rows"]).abs().max(skipna=False)
+    yield Deviation("at risk in the table", group, error, 0)
+    counted = table[table["time"] <= _ten_at_risk_until(wanted)]
+    yield from _estimates("in the table", group, counted, exact_curve(wanted["steps"], counted["time"]))
+
+
+def _at_times(group: str, shown: pd.DataFrame, table: pd.DataFrame, wanted: Answer) -> Iterator[Deviation]:
+    exact = pd.DataFrame(wanted["at_times"], dtype=float)
+    shown = shown.astype({"time": float}).set_index("time").reindex(exact["time"]).reset_index()
+    within = exact["time"][(exact["time"] > 0) & (exact["at_risk"] > 0)]
+    yield Deviation("asked times not in the table", group, (~within.isin(table["time"])).sum(), 0)
+    yield Deviation("asked times without survival", group, shown["survival"].isna().sum(), 0)
+    error = (shown["at_risk"] - exact["at_risk"]).abs().max(skipna=False)
+    yield Deviation("at risk at asked times", group, error, 0)
+    counts = exact["at_risk"] >= FEWEST_AT_RISK
+    yield from _estimates("at asked times", group, shown[counts], exact[counts])
+
+
+def _estimates(where: str, group: str, shown: pd.DataFrame, exact: pd.DataFrame) -> Iterator[Deviation]:
+    for ours, theirs in zip(shown.to_dict("records"), exact.to_dict("records"), strict=True):
+        place = f"{group}, {ours['time']:g}"
+        yield Deviation(f"survival {where}", place, abs(ours["survival"] - theirs["survival"]), SURVIVAL)
+        for end in ("lower", "upper") if 0 < theirs["survival"] < 1 else ():
+            yield Deviation(f"interval {where}", f"{place}, {end}", abs(ours[end] - theirs[end]), INTERVAL)
+
+
+def _medians(group: str, ours: Answer, wanted: Answer) -> Iterator[Deviation]:
+    until = _ten_at_risk_until(wanted)
+    for name, theirs in wanted["medians"].items():
+        quantity = "median" if name == "median" else "interval of the median"
+        if theirs is None:
+            yield Deviation(
+                f"{quantity} that is not reached", f"{group}, {name}", int(ours[name] <= until), 0
+            )
+        elif theirs <= until:
+            yield Deviation(quantity, f"{group}, {name}", _share(ours[name], theirs), MEDIAN)
+
+
+def _ten_at_risk_until(wanted: Answer) -> float:
+    return -inf if wanted["ten_at_risk_until"] is None else wanted["ten_at_risk_until"]
+
+
+# Regressions
+
+
+def _fit(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[Deviation]:
+    is_common = case.arguments.get("baseline") == "common"
+    in_ses, share = APPROXIMATE_FIT if is_common or "propensity" in case.arguments else EXACT_FIT
+    params, bse = result.params.rename(_plain), result.bse.rename(_plain)
+    yield _names("terms", params.index, answer["params"])
+    yield Deviation("no convergence", "", int(not result.converged), 0)
+    for term in (name for name in answer["params"] if name in params):
+        se = answer["bse"][term]
+        yield Deviation("coefficient in SEs", term, abs(params[term] - answer["params"][term]) / se, in_ses)
+        yield Deviation("SE", term, _share(bse[term], se), share)
+    if "dispersion" in answer:
+        yield Deviation("dispersion", "", _share(result.dispersion, answer["dispersion"]), SHARE)
+    if "site_sd" in answer:
+        yield Deviation("SD of sites", "", _share(result.site_sd, answer["site_sd"], SITE_SD / SHARE), SHARE)
+    if "heterogeneity" in answer:
+        yield from _heterogeneity(_records(result.heterogeneity, "term"), answer["heterogeneity"])
+    if "ph_test" in answer:
+        limit = PH_TEST["common" if is_common else case.arguments["ph_test"]]
+        yield from _ph_test(_records(result.ph_test, "term"), answer["ph_test"], limit)
+    if "balance" in answer:
+        yield from _balance(_records(result.balance, "term"), answer["balance"])
+
+
+def _heterogeneity(rows: Answer, wanted: Answer) -> Iterator[Deviation]:
+    yield _names("terms of heterogeneity", rows, wanted)
+    for term in (name for name in wanted if name in rows):
+        ours, theirs = rows[term], wanted[term]
+        for name in ("sites", "df"):
+            yield Deviation(f"{name} of Q", term, abs(ours[name] - theirs[name]), 0)
+        yield Deviation("Q", term, _share(ours["Q"], theirs["Q"]), SHARE)
+        yield Deviation("p of Q", term, abs(ours["p"] - chdtrc(ours["df"], ours["Q"])), EXACT)
+        # I², tau² and the estimate can be 0, where no share exists.
+        yield Deviation("I²", term, _share(ours["I2"], theirs["I2"], 0.01), SHARE)
+        if theirs["sites"] >= FEWEST_FOR_RANDOM_EFFECTS:
+            se = theirs["se"]
+            yield Deviation("tau²", term, _share(ours["tau2"], theirs["tau2"], 0.01 * se**2), SHARE)
+            yield Deviation("random-effects estimate", term, _share(ours["coef"], theirs["coef"], se), SHARE)
+            yield Deviation("random-effects SE", term, _share(ours["se"], se), SHARE)
+
+
+def _ph_test(rows: Answer, wanted: Answer, limit: float) -> Iterator[Deviation]:
+    yield _names("terms of ph_test", rows, wanted)
+    for term in (name for name in wanted if name in rows):
+        yield from _test("ph_test", term, rows[term], wanted[term], limit)
+
+
+def _balance(rows: Answer, wanted: Answer) -> Iterator[Deviation]:
+    yield _names("terms of the balance", rows, wanted)
+    for term in (name for name in wanted if name in rows):
+        for name, limit in (("smd_before", EXACT), ("smd_after", BALANCE)):
+            yield Deviation(name, term, abs(rows[term][name] - wanted[term][name]), limit)

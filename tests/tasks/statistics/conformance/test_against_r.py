@@ -1,0 +1,81 @@
+"""On real data, a study gives what R gives on the pooled rows. A refusal where R answers is a failure.
+
+benchmarks/statistics/statistics_conformance.py prints the errors of the same cases.
+"""
+
+import pandas as pd
+import pytest
+from support.statistics.conformance import R_ANSWERS, exact_curve, misses, r_answers
+from support.statistics.conformance_cases import ANALYSES, CASES, CURVES, rows_of
+
+QUICK = {
+    "opt-table-scores",
+    "bmt-curves-plateau",
+    "colon-curves-five-years",
+    "ships-exposure",
+    "bmt-linear-hc1",
+    "indo-fixed-site-without-events",
+    "opt-random-four-sites",
+    "channing-ph-km-entry",
+    "bmt-common-plateau",
+    "lalonde-iptw-att",
+}
+IN_CI = {
+    "pbc-table-skewed",
+    "colon-table-derived",
+    "bmt-curves-years-tripled",
+    "dnase-curves-tiny-sites",
+    "aids-curves-events-at-zero",
+    "transplant-curves-early-censoring",
+    "jobless-curves-discrete-tripled",
+    "biopsy-logistic-strong",
+    "opt-linear-derived",
+    "stays-poisson-frequencies-hc0",
+    "election-weights-cluster",
+    "contraception-fixed-hc0",
+    "mmmec-fixed-exposure",
+    "cbpp-random",
+    "colon-random-logistic-at-zero",
+    "mmmec-heterogeneity-random-exposure",
+    "dnase-heterogeneity-tiny-sites",
+    "flchain-cox-strong",
+    "dnase-cox-dates",
+    "weaning-cox-weights-hc0-ties",
+    "colon-ph-identity-strata-entry",
+    "colon-common-strata",
+    "channing-common-entry-tripled",
+    "colon-iptw-cox",
+    "rotterdam-iptw-common",
+}
+
+
+def marked(label):
+    # conftest.py makes a `ci` case slow; one that is marked `slow` here would stay out of CI.
+    marks = [] if label in QUICK else [pytest.mark.ci if label in IN_CI else pytest.mark.slow]
+    return pytest.param(CASES[label], marks=marks, id=label)
+
+
+@pytest.mark.parametrize("case", [*map(marked, CASES)])
+def test_an_analysis_agrees_with_r(case):
+    missed = misses(case, rows_of(case), r_answers()[case.name])
+    assert not missed, "\n".join(missed[:20])
+
+
+def test_r_has_answered_the_cases_as_they_stand():
+    answered = [(name, answer["checksum"]) for name, answer in r_answers().items()]
+    assert answered == [(case.name, case.checksum) for case in ANALYSES], "run scripts/statistics_answers.py"
+    assert R_ANSWERS.stat().st_size < 300_000
+
+
+def test_the_cases_that_are_chosen_to_run_often_exist():
+    assert (QUICK | IN_CI) - CASES.keys() == set()
+
+
+def test_the_curves_that_follow_from_the_stored_counts_are_those_of_r():
+    for case in (case for case in CURVES if "times" in case.arguments):
+        for group in r_answers()[case.name]["groups"].values():
+            ours = exact_curve(group["steps"], group["at_times"]["time"])
+            theirs = pd.DataFrame(group["at_times"], dtype=float)[ours.columns]
+            has_interval = theirs["survival"].between(0, 1, inclusive="neither")
+            assert ours["survival"].to_numpy() == pytest.approx(theirs["survival"].to_numpy(), abs=1e-7)
+            assert ours[has_interval].to_numpy() == pytest.approx(theirs[has_interval].to_numpy(), abs=1e-7)
