@@ -14,7 +14,7 @@ from ledgerfed_api.schemas import Hash, Meta, Page, Schema
 
 
 class LogRank(Schema):
-    """The log-rank test on binned times."""
+    """A log-rank test."""
 
     statistic: float = Field(description="Chi-square")
     df: int = Field(description="Degrees of freedom")
@@ -70,6 +70,17 @@ class ForestPlot(Schema):
     of_ratios: bool = Field(description="They belong on a logarithmic axis around 1")
 
 
+class Part(Schema):
+    """A further table of an analysis."""
+
+    name: str = Field(
+        description="flow, at_times, medians, variances, within_sites, heterogeneity, ph_test or balance"
+    )
+    title: str
+    header: list[str]
+    rows: list[list[str | int | float | None]] = Field(description="Null where there is no figure")
+
+
 class Result(Schema):
     """One table: an analysis of a plan, a plug-in's sum, or part of a model. Names in it are users' text."""
 
@@ -86,6 +97,8 @@ class Result(Schema):
     header: list[str]
     rows: list[list[str | int | float | None]] = Field(description="Null where there is no figure")
     logrank: LogRank | None = Field(description="Null unless curves are compared")
+    stratified_logrank: LogRank | None = Field(description="The test within members, on exact times")
+    parts: list[Part] = Field(description="Further tables of the same analysis")
     pulls: list[Pull] = Field(
         description="Of an exact fit: all under rules 7, else only the member's own, on its machine"
     )

@@ -147,14 +147,17 @@ def _of_bundle(bundle: Path, genesis: str | None, names: str | None, *, release:
 def _written(
     tables: Mapping[str, Table], folder: Path, spared: Sequence[Path]
 ) -> tuple[list[str], list[str]]:
-    """Write each table that has rows; return the files, and a line for every table."""
+    """Write each table that has rows, and its parts; return the files, and a line for every table."""
     from ledgerfed.audit.results.study_csv import csv_of
 
     files = {folder / f"{stem}.csv": shown for stem, shown in tables.items() if shown.rows}
+    markings = {table.marking for table in files.values()}
+    files |= {
+        folder / f"{stem}.{part.name}.csv": part for stem, shown in tables.items() for part in shown.parts
+    }
     require_spared(spared, files, "choose another folder for --csv")
     for path, shown in files.items():
         folder.mkdir(parents=True, exist_ok=True)
         write_whole(path, csv_of(shown).encode())
     skipped = (shown.why_empty for shown in tables.values() if not shown.rows)
-    markings = {table.marking for table in files.values()}
     return [*map(str, files)], [*(f"wrote {path}" for path in files), *skipped, *filter(None, markings)]

@@ -12,6 +12,7 @@ from typing import Final
 from ledgerfed.protocol.analysis_plan import AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.plan_words import further_sums_in_words
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.update import Exchange
 
@@ -134,6 +135,8 @@ def _of_answers(config: FederationConfig) -> Iterator[str]:
         yield f"for curves, {shares}the events and the censored by group and time bin"
     if plan.regressions:
         yield f"for a model, {shares}sums of products of its terms and outcome, gradients and matrices"
+    if not plan.has_flags:
+        yield from (f"{shares}{words}" for words in further_sums_in_words(plan))
     yield (
         "no row and no id is sent. Totals are exact, so members can work out some sites' figures and single "
         "patients from them; a least cell size protects against no member"

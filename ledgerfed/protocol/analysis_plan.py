@@ -239,9 +239,9 @@ class Regression(Sparse):
         Record.__post_init__(self)
         if self.family not in FAMILIES:
             raise InvalidValueError(f"family is one of {', '.join(FAMILIES)}, got {self.family!r:.80}")
-        if not self.slopes or len(self.terms) > MAX_TERMS:
+        if not 1 <= len(self.terms) <= MAX_TERMS:
             raise InvalidValueError(
-                f"{self.name!r} has {len(self.terms)} terms; a model has a covariate and at most {MAX_TERMS}"
+                f"{self.name!r} has {len(self.terms)} terms; a model has 1 to {MAX_TERMS}"
             )
         _require_distinct(f"the terms of {self.name!r}", [term.name for term in self.terms])
         if self.has_intercept and not (self.terms[0].name == INTERCEPT and self.terms[0].is_indicator):
@@ -363,6 +363,7 @@ class AnalysisPlan(Sparse, Document):
     def _is_of_rules_7(self) -> bool:
         records = (self, *self.variables, *self.analyses)
         is_fine = any(len(one.edges) > TIME_BINS + 1 for one in self.curves)
+        is_fine |= not all(fit.slopes for fit in self.regressions)
         return not (is_fine or any(one.chosen() for one in records))
 
     @property
@@ -374,6 +375,11 @@ class AnalysisPlan(Sparse, Document):
     def analyses(self) -> tuple[Analysis, ...]:
         """All analyses, in the order that `Ask.analysis` counts."""
         return (*self.describe, *self.curves, *self.regressions)
+
+    @property
+    def codebook(self) -> dict[str, Variable]:
+        """The columns by name."""
+        return {variable.name: variable for variable in self.variables}
 
     def variable(self, name: str) -> Variable:
         """Return a column of the codebook; InvalidValueError: it has none of that name."""

@@ -13,19 +13,26 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import compress
 from typing import Any, Final
 
-from ledgerfed.audit.results import study_curves, study_describe, study_fits
+from ledgerfed.audit.results import study_curves, study_describe, study_fits, study_methods, study_survival
 from ledgerfed.audit.results.study_curves import LogRank
+from ledgerfed.audit.results.study_differences import with_differences
+from ledgerfed.audit.results.study_parts import Part, flow_of
 from ledgerfed.audit.results.study_words import Row, problem_of
 from ledgerfed.audit.results.value import RUNNING
-from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, read_plan
+from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Regression, read_plan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import progress_of
 
 NEAR: Final = 7
 """Two analyses whose rows differ by 1 to so many get a note."""
+_BY_GROUP: Final = (
+    *("groups", "counts", "missing", "mean", "variance", "quartiles"),
+    *("edges", "at_risk", "at_end", "events", "censored", "beyond", "survival", "greenwood", "steps"),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +42,7 @@ class Shown:
     `notes` tell of rows left out, merged cells, binning and large pulls. `problem` is the line of a failed
     status. `table` is the certified one, unless the result `is_released`. `pulls` are those of the members in
     a fit, by name and as far as they are known here; if all are, `unexplained` is their total. `neighbours`
-    are the analyses with nearly the same number of rows.
+    are the analyses with nearly the same number of rows. `parts` are its further tables.
     """
 
     name: str
@@ -54,6 +61,8 @@ class Shown:
     plan: AnalysisPlan | None = None
     neighbours: tuple[str, ...] = ()
     is_released: bool = False
+    stratified_logrank: LogRank | None = None
+    parts: tuple[Part, ...] = ()
 
     @property
     def rows_used(self) -> int | None:
@@ -64,6 +73,10 @@ class Shown:
     def left_out(self) -> int | None:
         """How many rows were left out as incomplete; None while that is not known."""
         return self.table.get("left_out")
+
+    def part(self, name: str) -> Part | None:
+        """Return one of its further tables, if it has it."""
+        return next((part for part in self.parts if part.name == name), None)
 
     def records(self) -> list[dict[str, Any]]:
         """Return each row by the names of the header."""
@@ -105,7 +118,7 @@ def shown_table(
     analysis: Analysis, table: Mapping[str, Any], plan: AnalysisPlan, names: Mapping[int, str]
 ) -> Shown:
     """Return the certified table of one analysis of the plan."""
-    title, header = _heading(analysis)
+    title, header = _heading(analysis, plan)
     empty = Shown(
         name=analysis.name,
         kind=analysis.kind,
@@ -121,6 +134,50 @@ def shown_table(
     )
     if empty.status == RUNNING or empty.problem is not None:
         return empty
+    if plan.has_flags:
+        return _with_figures(empty, analysis, plan, names)
+    table, plan, gone = _without_empty_groups(analysis, table, plan)
+    shown = _with_figures(replace(empty, table=table, plan=plan), analysis, plan, names)
+    shown = replace(
+        shown, notes=(*shown.notes, *gone), parts=(flow_of(analysis, table),) * bool(analysis.subset)
+    )
+    if isinstance(analysis, Describe):
+        return replace(shown, rows=tuple(with_differences(shown.rows)))
+    if isinstance(analysis, Curves):
+        parts = (*shown.parts, *study_survival.parts(analysis, table, plan)) if shown.rows else ()
+        return replace(shown, parts=parts, stratified_logrank=study_curves.log_rank(table["stratified"]))
+    notes = (*shown.notes, *study_methods.notes(analysis, table, plan))
+    return replace(shown, notes=notes, parts=(*shown.parts, *study_methods.parts(analysis, table)))
+
+
+def _without_empty_groups(
+    analysis: Analysis, table: Mapping[str, Any], plan: AnalysisPlan
+) -> tuple[Mapping[str, Any], AnalysisPlan, list[str]]:
+    """Return table and plan without the curves that have no row, nor the groups that filters leave empty."""
+    if isinstance(analysis, Regression) or analysis.by is None or not (analysis.subset or "steps" in table):
+        return table, plan, []
+    sizes = table["groups"][:-1] if isinstance(analysis, Describe) else [own[0] for own in table["at_risk"]]
+    kept, by = [size > 0 for size in sizes], plan.variable(analysis.by)
+    if all(kept) or not any(kept):
+        return table, plan, []
+
+    def cut(of: Mapping[str, Any], keys: Sequence[str]) -> dict[str, Any]:
+        return {**of, **{key: [*compress(of[key], [*kept, True])] for key in keys if key in of}}
+
+    table = cut(table, _BY_GROUP)
+    table = {**table, "columns": [cut(column, _BY_GROUP) for column in table.get("columns", ())]}
+    narrower = replace(by, levels=tuple(compress(by.levels, kept)))
+    variables = tuple(narrower if one is by else one for one in plan.variables)
+    gone = ", ".join(level for level in by.levels if level not in narrower.levels)
+    return (
+        table,
+        replace(plan, variables=variables),
+        [f"no row has {by.name} = {gone}"] * (not analysis.subset),
+    )
+
+
+def _with_figures(empty: Shown, analysis: Analysis, plan: AnalysisPlan, names: Mapping[int, str]) -> Shown:
+    table = empty.table
     if isinstance(analysis, Describe):
         rows = tuple(study_describe.rows(analysis, table, plan))
         return replace(empty, rows=rows, notes=tuple(study_describe.notes(analysis, table, plan)))
@@ -131,7 +188,9 @@ def shown_table(
             notes=tuple(study_curves.notes(analysis, table, plan)),
             logrank=study_curves.log_rank(table),
         )
-    fit = replace(empty, rows=tuple(study_fits.rows(analysis, table)), notes=tuple(study_fits.notes(table)))
+    fit = replace(
+        empty, rows=tuple(study_fits.rows(analysis, table)), notes=tuple(study_fits.notes(analysis, table))
+    )
     if not plan.has_flags:
         return fit
     pulls, rest = study_fits.pulls(table, names), float(table["unexplained"])
@@ -139,10 +198,10 @@ def shown_table(
     return replace(fit, notes=notes, pulls=pulls, unexplained=rest)
 
 
-def _heading(analysis: Analysis) -> tuple[str, tuple[str, ...]]:
+def _heading(analysis: Analysis, plan: AnalysisPlan) -> tuple[str, tuple[str, ...]]:
     """Return an analysis in words, and the header of its rows."""
     if isinstance(analysis, Describe):
-        return f"Table 1{_by(analysis.by)}", study_describe.HEADER
+        return f"Table 1{_by(analysis.by)}", (*study_describe.HEADER, *["smd"] * (not plan.has_flags))
     if isinstance(analysis, Curves):
         title = f"Kaplan-Meier estimate of {analysis.time} until {analysis.event}{_by(analysis.by)}"
         return title, study_curves.HEADER

@@ -16,14 +16,14 @@ from typing import Final
 
 from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure, group_names, rows_left_out
 from ledgerfed.display.numbers import readable
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, Curves
+from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves
 
 HEADER: Final = ("group", "time", "at_risk", "events", "censored", "survival", "lower", "upper")
 
 
 @dataclass(frozen=True, slots=True)
 class LogRank:
-    """The log-rank test on binned times: a chi-square `statistic` with `df` degrees of freedom."""
+    """A log-rank test: a chi-square `statistic` with `df` degrees of freedom."""
 
     statistic: float
     df: int
@@ -31,7 +31,10 @@ class LogRank:
 
 
 def rows(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
-    """Yield every bin of every group; where a curve has ended, only its counts."""
+    """Yield the bins of every group; where a curve has ended, only its counts."""
+    if not plan.has_flags:
+        yield from _followed(analysis, table, plan)
+        return
     for place, group in enumerate(group_names(analysis.by, plan)):
         ends = map(float, table["edges"][place][1:])
         columns = (table[key][place] for key in ("at_risk", "events", "censored", "survival", "greenwood"))
@@ -39,10 +42,46 @@ def rows(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
             yield group, end, *counts, figure(survival), *interval_of(figure(survival), figure(greenwood))
 
 
+def _followed(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
+    """Yield the bins with anybody at risk, and those of asked times, to which a curve is carried on."""
+    last = max(map(len, table["survival"]))
+    for place, group in enumerate(group_names(analysis.by, plan)):
+        estimates = [
+            *zip(map(figure, table["survival"][place]), map(figure, table["greenwood"][place]), strict=True)
+        ]
+        for at, end in enumerate(analysis.edges[1:]):
+            if at < last or end in analysis.times:
+                is_known = at < len(estimates) or end in analysis.times or not estimates[-1][0]
+                survival, greenwood = estimates[min(at, len(estimates) - 1)] if is_known else (None, None)
+                counts = (table[key][place][at] for key in ("at_risk", "events", "censored"))
+                yield group, end / MILLION, *counts, survival, *interval_of(survival, greenwood)
+
+
+def _on_fine_curves(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    for place, survival in enumerate(table["survival"]):
+        late = [
+            time
+            for time in analysis.times
+            if time and not table["at_end"][place][analysis.edges.index(time) - 1]
+        ]
+        if late and float(survival[-1]):
+            yield (
+                f"nobody{' with ' * bool(analysis.by)}{plan.group_name(analysis.by, place)} is followed "
+                f"until {readable(late[0] / MILLION)}; the last estimate is carried forward"
+            )
+    if table["survival"][1:] and table["chi2"] is None:
+        yield "there is no log-rank test, because no two groups are at risk of an event together"
+    elif table["survival"][1:] and table["stratified"]["chi2"] is None:
+        yield "there is no log-rank test within members, because none has two groups at risk of an event"
+
+
 def notes(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield what was left out and merged, and where curves end early."""
     needed = [analysis.time, analysis.event, *filter(None, [analysis.by])]
     yield from rows_left_out(table, f"{', '.join(needed[:-1])} or {needed[-1]}")
+    if not plan.has_flags:
+        yield from _on_fine_curves(analysis, table, plan)
+        return
     bins, planned = [len(edges) - 1 for edges in table["edges"]], len(analysis.edges) - 1
     counted = f"{min(bins)} to {max(bins)}" if min(bins) < max(bins) else f"{bins[0]}"
     counted += f" bin{'s' * (max(bins) != 1)}{' for each group' * (len(bins) > 1)}"
@@ -72,7 +111,7 @@ def log_rank(table: Table) -> LogRank | None:
     """Return the test that all curves are equal; None if there is one, or they cannot be compared."""
     if (statistic := figure(table["chi2"])) is None:
         return None
-    df = len(table["at_risk"]) - 1
+    df = table["df"] if "df" in table else len(table["at_risk"]) - 1
     return LogRank(statistic, df, chi_square_tail(statistic, df))
 
 

@@ -24,10 +24,9 @@ _COARSE: Final = 8
 def rows(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
     """Yield the rows of all columns that are not withheld; a percentage is of the values not missing."""
     groups = _groups(analysis, plan)
-    for column in table["columns"]:
+    for column, variable in zip(table["columns"], plan.described(analysis), strict=True):
         if column["withheld"]:
             continue
-        variable = plan.variable(column["name"])
         if variable.is_numeric:
             yield from (_of_numbers(variable, column, place, group) for place, group in enumerate(groups))
             continue
@@ -45,8 +44,7 @@ def notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[str]
     enough = f"{plan.min_cell} rows" + ("" if analysis.by is None else " in every group")
     remedy = "lower min_cell" if analysis.by is None else "use fewer groups, or lower min_cell"
     histograms: dict[str, int] = {}
-    for column in table["columns"]:
-        variable = plan.variable(column["name"])
+    for column, variable in zip(table["columns"], plan.described(analysis), strict=True):
         if column["withheld"] and variable.is_numeric:
             yield (
                 f"{variable.name} is withheld: no two parts of its range were shown to have {enough}; narrow "
@@ -55,7 +53,7 @@ def notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[str]
         elif column["withheld"]:
             yield f"{variable.name} is withheld: no level was shown to have {enough}; {remedy}"
         elif variable.is_numeric:
-            histograms[variable.name] = len({*column["cell_of"]})
+            histograms |= {} if column.get("is_exact") else {variable.name: len({*column["cell_of"]})}
         else:
             for levels in _cells(variable, column["cell_of"]):
                 if levels[1:]:
@@ -66,7 +64,8 @@ def notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[str]
     if histograms:
         coarse = ", ".join(f"{name} has {cells}" for name, cells in histograms.items() if cells < _COARSE)
         rough = f", and rough with few bins: {coarse}" if coarse else ""
-        yield f"means and SDs are exact; quartiles and medians are estimated from histograms{rough}"
+        which = "" if plan.has_flags else f" of {', '.join(histograms)}"
+        yield f"means and SDs are exact; quartiles and medians{which} are estimated from histograms{rough}"
 
 
 def _groups(analysis: Describe, plan: AnalysisPlan) -> Sequence[str]:
@@ -100,7 +99,9 @@ def _of_numbers(variable: Variable, column: Mapping[str, Any], place: int, group
     counts, mean, variance = column["counts"][place], figure(column["mean"][place]), column["variance"][place]
     sd = None if variance is None else sqrt(float(variance))
     quartiles: Sequence[float | None] = [mean] * 3  # of no row, one, or equal ones
-    if mean is not None and sd:
+    if mean is not None and column.get("is_exact"):
+        quartiles = [*map(float, column["quartiles"][place])]
+    elif mean is not None and sd:
         edges = [edge / MILLION for edge in variable.edges]
         quartiles = quartiles_of(edges, column["cell_of"], counts, mean=mean, sd=sd)
     return variable.name, None, group, sum(counts), column["missing"][place], None, mean, sd, *quartiles

@@ -12,6 +12,7 @@ from typing import Final
 from ledgerfed.audit.results.study_words import ROUGH, Z_95, Row, Table, rows_left_out
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.payload import row_start
+from ledgerfed.protocol.plan_words import methods_in_words
 
 HEADER: Final = ("term", "coef", "se", "z", "p", "lower", "upper", "ratio", "ratio_lower", "ratio_upper")
 RATIOS: Final = {BINOMIAL: "odds ratio", POISSON: "rate ratio", COX: "hazard ratio"}
@@ -25,8 +26,8 @@ _LARGEST_EXPONENT: Final = 700.0
 
 def title(fit: Regression) -> str:
     """Return a regression in words."""
-    of_cox = f", with the event {fit.event}, stratified by member" if fit.family == COX else ""
-    return f"{_MODELS[fit.family]} regression {fit.formula}{of_cox}"
+    of_cox = f", with the event {fit.event}" if fit.family == COX else ""
+    return ", ".join([f"{_MODELS[fit.family]} regression {fit.formula}{of_cox}", *methods_in_words(fit)])
 
 
 def rows(fit: Regression, table: Table) -> Iterator[Row]:
@@ -53,9 +54,12 @@ def pulls(table: Table, names: Mapping[int, str]) -> dict[str, int]:
     }
 
 
-def notes(table: Table) -> Iterator[str]:
+def notes(fit: Regression, table: Table) -> Iterator[str]:
     """Yield what was left out, and whether the fit is rough."""
-    yield from rows_left_out(table, "a value that the model needs")
+    others = ", or a weight above 0" * (fit.weights is not None) + ", or a time after entry" * bool(
+        fit.methods.entry
+    )
+    yield from rows_left_out(table, f"a value that the model needs{others}")
     if table["status"] == ROUGH:
         yield (
             f"the sums ran out before the fit had converged, least of all for {table['about']}: estimates "

@@ -3,7 +3,8 @@
 The rules are those of output checking in trusted research environments:
 - a count below `min_cell` is redacted, zero too. Any other is rounded to a multiple of `round_to`;
 - margins and percentages follow from the rounded cells;
-- a curve is computed again from its rounded cumulative counts. Its log-rank test stays exact;
+- a curve is computed again from its rounded cumulative counts. Its log-rank tests stay exact, and its
+  medians keep three digits;
 - a model has no covariance matrix and no pull. It is withheld if one of its guards or cells is small;
 - a released result holds nothing of the exact one that it does not show.
 
@@ -15,8 +16,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.audit.results import study_describe, study_fits
+from ledgerfed.audit.results import study_describe, study_fits, study_methods
 from ledgerfed.audit.results.study import Shown, on_neighbours
+from ledgerfed.audit.results.study_differences import with_differences
+from ledgerfed.audit.results.study_parts import FLOW, flow_of
 from ledgerfed.audit.results.study_release_counts import Rule, released_curves, released_table_one
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
@@ -32,7 +35,7 @@ def released(shown: Shown) -> Shown:
         return shown
     rule = Rule(plan.min_cell, plan.round_to or ROUND_TO)
     bare = replace(shown, rows=(), notes=(), table={}, logrank=None, pulls={}, unexplained=None)
-    bare = replace(bare, is_released=True)
+    bare = replace(bare, stratified_logrank=None, parts=(), is_released=True)
     if shown.status in _OF_FEW_ROWS:
         return replace(bare, problem="too few rows or events for this analysis; its members see which")
     if shown.status == RUNNING or shown.problem is not None:
@@ -46,7 +49,10 @@ def released(shown: Shown) -> Shown:
     left_out = rule.count(shown.table["left_out"])
     incomplete = [f"about {left_out:,} incomplete rows were left out"] if left_out else []
     notes = (*incomplete, *found.notes, *on_neighbours(shown.neighbours))
-    return replace(found, table={**found.table, "left_out": left_out}, notes=notes)
+    flow = [flow_of(shown.analysis, shown.table, rule.count)] if shown.analysis and shown.part(FLOW) else []
+    return replace(
+        found, table={**found.table, "left_out": left_out}, notes=notes, parts=(*flow, *found.parts)
+    )
 
 
 def _why_withheld(shown: Shown, rule: Rule) -> str | None:
@@ -54,7 +60,14 @@ def _why_withheld(shown: Shown, rule: Rule) -> str | None:
         return f"it has fewer rows than min_cell = {rule.min_cell}; add rows"
     fit = shown.analysis
     names = (*fit.guards, *fit.cross_table) if isinstance(fit, Regression) else ()
-    for name, rows in zip(names, shown.table.get("cells", ()), strict=False):
+    cells = [*zip(names, shown.table.get("cells", ()), strict=False)]
+    if isinstance(fit, Regression) and fit.propensity is not None:  # its balance table has means by arm
+        cells += zip(
+            fit.propensity.guards + fit.propensity.cross_table,
+            shown.table["propensity"]["cells"],
+            strict=True,
+        )
+    for name, rows in cells:
         if rule.count(rows) is None:
             return f"there are fewer {name} than min_cell = {rule.min_cell}; merge levels, or drop the term"
     return None
@@ -65,12 +78,17 @@ def _with_figures(bare: Shown, exact: Shown, plan: AnalysisPlan, rule: Rule) -> 
     analysis, complete = exact.analysis, {**exact.table, "left_out": 0}
     if isinstance(analysis, Describe):
         found = released_table_one(bare, exact, rule)
-        of_cells = study_describe.notes(analysis, complete, plan) if plan.has_flags else ()
-        return replace(found, notes=(*found.notes, *of_cells))
+        found = found if plan.has_flags else replace(found, rows=tuple(with_differences(found.rows)))
+        return replace(found, notes=(*found.notes, *study_describe.notes(analysis, complete, plan)))
     if isinstance(analysis, Curves):
         return released_curves(bare, exact, rule)
+    assert analysis is not None
     events = exact.table["events"]
     table = {key: exact.table[key] for key in ("sums", "matrices")}
     table |= {"rows": rule.count(exact.table["rows"]), "events": events and rule.count(events)}
     rounded = [f"the numbers of rows and events are rounded to {rule.round_to}"] * (rule.round_to > 1)
-    return replace(bare, rows=exact.rows, table=table, notes=(*study_fits.notes(complete), *rounded))
+    table |= {key: exact.table[key] for key in ("dispersion",) if key in exact.table}
+    of_methods = () if plan.has_flags else study_methods.notes(analysis, exact.table, plan, rule.count)
+    notes = (*study_fits.notes(analysis, complete), *of_methods, *rounded)
+    parts = tuple(part for part in exact.parts if part.name != FLOW)
+    return replace(bare, rows=exact.rows, table=table, notes=notes, parts=parts)

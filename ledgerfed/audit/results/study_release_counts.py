@@ -21,6 +21,8 @@ from typing import Any, Final
 
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_curves import interval_of
+from ledgerfed.audit.results.study_parts import Part
+from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.study_words import Row
 
 Count = int | None
@@ -75,7 +77,7 @@ def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
         f"counts below {rule.min_cell} are redacted, with any figure that would show one"
         * (rule.min_cell > 1),
         f"counts are rounded to {rule.round_to}" * (rule.round_to > 1),
-        "totals and percentages are of the counts that are shown; quartiles are estimated from histograms",
+        "totals and percentages are of the counts that are shown",
     ]
     table = {"rows": whole, "groups": [*sizes, whole]}
     return replace(bare, rows=tuple(rows), table=table, notes=tuple(filter(None, notes)))
@@ -166,14 +168,36 @@ def released_curves(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     rounded = (
         f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
         f"of {rule.step}, and survival follows from these. Counts below {rule.min_cell} are redacted, and a "
-        "curve ends where fewer are at risk. The log-rank test is of the exact counts"
+        "curve ends where fewer are at risk. Log-rank tests and medians are of the exact counts"
     )
     notes = [rounded] * (rule.step > 1)
     notes += [f"too few rows for a curve, and so for a log-rank test: {', '.join(small)}"] * bool(small)
     rows = [row for _, own_rows in curves for row in own_rows]
-    return replace(
-        bare, rows=tuple(rows), table=table, notes=tuple(notes), logrank=None if small else exact.logrank
+    found = replace(bare, rows=tuple(rows), table=table, notes=tuple(notes))
+    found = replace(found, parts=tuple(_parts_of_curves(found, exact, rule)))
+    return (
+        found if small else replace(found, logrank=exact.logrank, stratified_logrank=exact.stratified_logrank)
     )
+
+
+def _parts_of_curves(found: Shown, exact: Shown, rule: Rule) -> Iterator[Part]:
+    """Yield the estimates at times from the released curves, and the medians of groups with enough events."""
+    at_times, medians = exact.part(AT_TIMES), exact.part(MEDIANS)
+    if at_times is None or medians is None:
+        return
+    curves = {group: [*own] for group, own in groupby(found.rows, lambda row: row[0])}
+    rows: list[Row] = []
+    for row in (row for row in at_times.records() if row["group"] in curves):
+        estimates = [own[5:] for own in curves[row["group"]] if own[1] == row["time"]] or [(None,) * 3]
+        at_risk = _unless_small(rule.midpoint(row["at_risk"]), rule) or None
+        rows.append((row["group"], row["time"], at_risk, *estimates[0]))
+    yield at_times if rule.step == 1 else replace(at_times, rows=tuple(rows))
+    rows = []
+    for row in (row for row in medians.records() if row["group"] in curves):
+        events = _unless_small(rule.midpoint(row["events"]), rule)
+        times = (row[key] and events and float(f"{row[key]:.3g}") for key in ("median", "lower", "upper"))
+        rows.append((row["group"], rule.midpoint(row["rows"]), events, *times))
+    yield medians if rule.step == 1 else replace(medians, rows=tuple(rows))
 
 
 def _curve(records: Sequence[Mapping[str, Any]], rule: Rule) -> Iterator[Row]:

@@ -11,7 +11,14 @@ from typing import Any
 
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_fits import RATIOS
-from ledgerfed.audit.results.study_text import basis_of, by_group, grid_of, marking_of, numbers_at_risk
+from ledgerfed.audit.results.study_text import (
+    basis_of,
+    by_group,
+    grid_of,
+    grid_of_part,
+    marking_of,
+    numbers_at_risk,
+)
 from ledgerfed.audit.results.value import Curve, Estimate, Figure, ForestPlot, LineChart, Table
 from ledgerfed.protocol.analysis_plan import Curves, Regression
 
@@ -48,10 +55,21 @@ def table_of(shown: Shown) -> AnalysisTable:
         grid=grid_of(shown) if shown.rows else None,
         summary=numbers_at_risk(shown) if has_curves else None,
         figures=_figures(shown) if shown.rows else (),
+        parts=[
+            Table(
+                name=part.name,
+                title=part.title,
+                header=part.header,
+                rows=part.rows,
+                grid=grid_of_part(shown, part),
+            )
+            for part in shown.parts
+        ],
         details={
             "rows_used": shown.rows_used,
             "left_out": shown.left_out,
             "logrank": None if shown.logrank is None else asdict(shown.logrank),
+            "stratified_logrank": shown.stratified_logrank and asdict(shown.stratified_logrank),
             "pulls": [{"member": member, "bound": bound} for member, bound in shown.pulls.items()],
             "released": shown.is_released,
         },
@@ -61,7 +79,11 @@ def table_of(shown: Shown) -> AnalysisTable:
 def _figures(shown: Shown) -> tuple[Figure, ...]:
     if isinstance(shown.analysis, Curves):
         return (_survival(shown, shown.analysis),)
-    return (_forest(shown, shown.analysis),) if isinstance(shown.analysis, Regression) else ()
+    return (
+        (_forest(shown, shown.analysis),)
+        if isinstance(shown.analysis, Regression) and shown.analysis.slopes
+        else ()
+    )
 
 
 def _survival(shown: Shown, analysis: Curves) -> LineChart:
@@ -85,7 +107,7 @@ def _survival(shown: Shown, analysis: Curves) -> LineChart:
 
 def _curve(label: str, rows: Sequence[Mapping[str, Any]]) -> Curve:
     """Return a curve from time 0 on; a survival of 0 or 1 has no interval, and stands for its ends."""
-    known = [row for row in rows if row["survival"] is not None]
+    known = [row for row in rows if row["survival"] is not None and row["at_risk"]]
     values = (
         (1.0, *(row["survival"] if row[name] is None else row[name] for row in known))
         for name in ("survival", "lower", "upper")

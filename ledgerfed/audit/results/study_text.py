@@ -5,12 +5,17 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import groupby
+from math import exp
 from typing import Any, Final
 
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_methods import HETEROGENEITY
+from ledgerfed.audit.results.study_parts import Part
+from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.value import NO_FIGURE, Grid
 from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
@@ -57,16 +62,76 @@ def basis_of(shown: Shown) -> str:
         + f"{shown.rows_used:,} rows"
         + (f", {at_least}{events:,} events." if has_events else ".")
     )
-    if (test := shown.logrank) is None:
-        return words
-    freedom = f"{test.df} degree{'s' * (test.df != 1)} of freedom"
-    p = p_value(test.pvalue)
-    relation = f"p {p}" if p.startswith("<") else f"p = {p}"
-    return f"{words} Log-rank test on binned times: chi-square {test.statistic:.2f}, {freedom}, {relation}."
+    is_binned = shown.plan is not None and shown.plan.has_flags
+    tests = {
+        "Log-rank test on binned times" if is_binned else "Log-rank test": shown.logrank,
+        "Stratified by member": shown.stratified_logrank,
+    }
+    for name, test in ((name, test) for name, test in tests.items() if test is not None):
+        freedom, p = f"{test.df} degree{'s' * (test.df != 1)} of freedom", p_value(test.pvalue)
+        words += (
+            f" {name}: chi-square {test.statistic:.2f}, {freedom}, p {'= ' * (not p.startswith('<'))}{p}."
+        )
+    return words
+
+
+def grid_of_part(shown: Shown, part: Part) -> Grid:
+    """Return the readable form of one of an analysis's further tables."""
+    ratio = RATIOS.get(getattr(shown.analysis, "family", ""))
+
+    def effect(row: Record) -> str:
+        value, low, high = (
+            exp(min(row[name], 700)) if ratio and row[name] is not None else row[name]
+            for name in ("coef", "lower", "upper")
+        )
+        return _with_interval(value, low, high)
+
+    columns: dict[str, Callable[[Record], str]] = {name: partial(_cell, name) for name in part.header}
+    if part.name == AT_TIMES:
+        columns = {name.replace("_", " "): columns[name] for name in part.header[:3]}
+        columns["survival (95 % CI)"] = lambda row: _with_interval(
+            row["survival"], row["lower"], row["upper"], ".3f"
+        )
+    if part.name == MEDIANS:
+        columns = {name: columns[name] for name in part.header[:3]} | {"median (95 % CI)": _median}
+    if part.name == HETEROGENEITY:
+        columns = {name: columns[name] for name in part.header[:5]}
+        columns |= {"I²": lambda row: _number(row["I2"], ".0%"), "tau²": partial(_cell, "tau2")}
+        columns[f"random-effects {ratio or 'coefficient'} (95 % CI)"] = effect
+    cells = (tuple(text(row) for text in columns.values()) for row in part.records())
+    return Grid(tuple(name.replace("smd_", "SMD ") for name in columns), tuple(cells), part.title)
+
+
+def _cell(name: str, row: Record) -> str:
+    value = row[name]
+    if name == "p" or isinstance(value, str):
+        return p_value(value) if name == "p" else value
+    return count_text(value) if isinstance(value, int) else _number(value, "z.3f" if "smd" in name else "")
+
+
+def _median(row: Record) -> str:
+    if row["events"] is None:
+        return NO_FIGURE
+    median, low, high = (
+        "not reached" if row[key] is None else readable(row[key]) for key in ("median", "lower", "upper")
+    )
+    return median if row["lower"] is None else f"{median} ({low} to {high})"
 
 
 def numbers_at_risk(shown: Shown) -> Grid:
     """Return how many of each group are at risk at a few of the common bins' starts, spread over them."""
+    if (at_times := shown.part(AT_TIMES)) is not None:
+        later = [row for row in at_times.records() if row["time"]]
+        counts_of = {
+            group: [rows[0]["at_risk"], *(row["at_risk"] for row in later if row["group"] == group)]
+            for group, rows in by_group(shown).items()
+        }
+        header = ("at risk at", "0", *map(readable, dict.fromkeys(row["time"] for row in later)))
+        return Grid(
+            header,
+            tuple((group, *map(count_text, own)) for group, own in counts_of.items()),
+            "Numbers at risk",
+        )
     *starts, last = map(float, shown.table["common"])
     times = sorted({starts[_nearest(starts, last * part / _TIMES)] for part in range(_TIMES + 1)})
     lines = []
@@ -93,14 +158,22 @@ def _nearest(values: Sequence[float], wanted: float) -> int:
 
 def _table_one(shown: Shown) -> Grid:
     lines: list[tuple[str, ...]] = []
+    differences: dict[int, float | None] = {}
     for column, records in groupby(shown.records(), lambda row: row["column"]):
         levels = [[*groups] for _, groups in groupby(records, lambda row: row["level"])]
         for groups in levels:
-            lines += _described(column, groups)
+            own = [*_described(column, groups)]
+            lines += own
+            if groups is levels[0]:
+                differences[len(lines) - len(own) + 1] = groups[-1].get("smd")
         if any(row["missing"] for row in levels[0]):
             lines.append((f"{column}, missing", *(count_text(row["missing"]) for row in levels[0])))
     sizes = ("n", *map(count_text, shown.table["groups"][: len(levels[0])]))
-    return Grid(("variable", *(row["group"] for row in levels[0])), (sizes, *lines))
+    header, lines = ("variable", *(row["group"] for row in levels[0])), [sizes, *lines]
+    if "smd" not in shown.header or len(levels[0]) <= 2:
+        return Grid(header, tuple(lines))
+    last = (_number(differences[at], ".3f") if at in differences else "" for at in range(len(lines)))
+    return Grid((*header, "SMD"), tuple((*line, cell) for line, cell in zip(lines, last, strict=True)))
 
 
 def _described(column: str, groups: Sequence[Record]) -> Iterator[tuple[str, ...]]:

@@ -17,12 +17,14 @@ from ledgerfed.protocol.analysis_plan import (
     Describe,
     Regression,
 )
+from ledgerfed.protocol.fit_methods import COMMON, FIXED
 
 ALL: Final = "all"
 """The group of all rows."""
 Z_95: Final = normal_quantile(95)
 ROUGH: Final = "rough"
 _HAVE_RESULTS: Final = ("done", ROUGH)
+_PASSES: Final = " and passes the filters"
 _FALSE_SUMS: Final = ". Usually the data cause this; false sums can too"
 
 Cell = str | int | float | None
@@ -51,7 +53,20 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
     """Return why a finished analysis has no result, with value and remedy; None if it has one."""
     status, about = table["status"], table["about"]
     if status in _HAVE_RESULTS:
-        return None
+        return (
+            None
+            if table["rows"] or plan.has_flags
+            else f"no row is complete{_PASSES * bool(analysis.subset)}; check its columns"
+        )
+    treatment = analysis.propensity if isinstance(analysis, Regression) and "propensity" in table else None
+    if treatment is not None and "params" not in table["propensity"]:
+        return f"in the propensity model, {problem_of(treatment, table['propensity'], plan)}"
+    if status == "too-few-sites":
+        return (
+            f"{table['members']} members have rows, and a random intercept or errors by site would show the "
+            f'own figures of fewer than min_sites = {plan.min_sites}; use site_effects="fixed" and '
+            'cov_type="HC0", or lower min_sites'
+        )
     if status == "too-few":
         return _too_few(analysis, about, plan.min_cell if plan.has_flags else 1)
     if status == "inconsistent" or not isinstance(analysis, Regression):
@@ -60,10 +75,10 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
             "changing rows; have all members check their installation and data, and run the plan anew"
         )
     if status == "too-many-columns":
-        terms = len(analysis.terms)
+        terms, own = len(analysis.terms), table.get("members", 0) * (analysis.methods.site_effects == FIXED)
         return (
-            f"{terms} terms need {max(plan.rows_per_column * terms, terms + 1):,} complete rows, and there "
-            f"are {table['rows']:,}; drop terms, or lower rows_per_column = {plan.rows_per_column}"
+            f"{terms} terms need {max(plan.rows_per_column * terms, terms + own + 1):,} complete rows, and "
+            f"there are {table['rows']:,}; drop terms, or lower rows_per_column = {plan.rows_per_column}"
         )
     if status == "collinear":
         return _collinear(analysis, about)
@@ -107,8 +122,11 @@ def _collinear(fit: Regression, about: str) -> str:
             f"the terms give the outcome {about!r} exactly, or it is constant; drop the term that repeats "
             "it, or narrow the outcome's range if that is far too wide"
         )
-    constant = "constant within each member" if fit.family == COX else "constant"
+    constant = (
+        "constant" if fit.has_intercept or fit.methods.baseline == COMMON else "constant within each member"
+    )
+    shared = 'baseline="common"' if fit.family == COX else 'site_effects="random"'
     return (
         f"the term {about!r} is {constant}, or collinear with the terms before it; drop it, or narrow its "
-        "range if that is far too wide"
+        "range if that is far too wide" + f". To compare sites, use {shared}" * ("member" in constant)
     )

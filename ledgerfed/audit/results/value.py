@@ -113,7 +113,8 @@ class Table:
 
     While its `status` is RUNNING, or if it has a `problem`, it has no rows. `basis` says on what it rests,
     and `marking` for whom it is meant. People read the `grid`, by default the rows with few digits; a page
-    folds it away behind a `summary`. `details` are further keys of its JSON object.
+    folds it away behind a `summary`. `parts` are further tables of the same result, and `details` further
+    keys of its JSON object.
 
     Raises:
         InvalidValueError: a row does not fit the header.
@@ -133,6 +134,7 @@ class Table:
     grid: Grid | None = None
     summary: Grid | None = None
     details: Mapping[str, Any] = field(default_factory=dict)
+    parts: Sequence[Table] = ()
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "rows", tuple(tuple(map(_cell, row)) for row in self.rows))
@@ -168,7 +170,9 @@ class Table:
         elif self.problem is not None:
             lines.append(f"No result: {self.problem}")
         else:
-            lines += self.readable.lines() if self.rows else []
+            is_folded = self.summary is not None and self.parts
+            lines += self.readable.lines() if self.rows and not is_folded else []
+            lines += (line for part in self.parts for line in (f"{part.title}:", *part.readable.lines()))
             lines += filter(None, [self.basis, *(f"note: {note}" for note in self.notes), self.marking])
         return [*map(visible, lines)]
 
@@ -181,6 +185,16 @@ class Table:
             "rows": [*map(list, self.rows)],
             "notes": [*self.notes],
             "figures": [{"kind": one.KIND, **_with_lists(asdict(one))} for one in self.figures],
+            "stratified_logrank": None,
+            "parts": [
+                {
+                    "name": one.name,
+                    "title": one.title,
+                    "header": [*one.header],
+                    "rows": [*map(list, one.rows)],
+                }
+                for one in self.parts
+            ],
             **self.details,
         }
 

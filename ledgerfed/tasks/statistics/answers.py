@@ -6,30 +6,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterator, Mapping
+from itertools import islice
+from typing import Any
 
 import numpy as np
 
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
-from ledgerfed.consensus.totals.statistics.newton import HELD_AT
+from ledgerfed.consensus.totals.statistics.fits import PROPENSITY
+from ledgerfed.consensus.totals.statistics.life_tables import blocks_with_events, cells_from_numbers
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import (
-    BINOMIAL,
-    COX,
-    POISSON,
-    AnalysisPlan,
-    Curves,
-    Describe,
-    Regression,
-)
+from ledgerfed.protocol.analysis_plan import AnalysisPlan, Curves, Describe, Regression
+from ledgerfed.protocol.fit_methods import COMMON
 from ledgerfed.protocol.totals import Ask, Progress
-from ledgerfed.tasks.statistics import likelihoods
-from ledgerfed.tasks.statistics.counts import Sums, cell_sizes, event_windows, life_table, table_one
-from ledgerfed.tasks.statistics.design import Design, design_of, model_of
+from ledgerfed.tasks.statistics.cases import Cases, cases_of
+from ledgerfed.tasks.statistics.common_baseline import PooledTimes
+from ledgerfed.tasks.statistics.counts import Sums, cell_sizes, table_one, value_counts
+from ledgerfed.tasks.statistics.fit_answers import FIT_STEPS
+from ledgerfed.tasks.statistics.follow_up import FollowUp, event_windows, merged_life_table
 from ledgerfed.tasks.statistics.planning import require_derivable
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.site_model import SiteModel
+from ledgerfed.tasks.statistics.subsets import passing
 
 
 class SiteAnswers:
@@ -43,107 +42,65 @@ class SiteAnswers:
         require_derivable(plan)
         self.secret, self.digest = secret, rows.digest
         self._plan, self._rows = plan, rows
-        self._designs: dict[int, Design] = {}
+        self._cases: dict[int, Cases] = {}
+        self._models: dict[int, tuple[object, SiteModel]] = {}
 
     def answer(self, ask: Ask, progress: Progress | None = None, /) -> Sums:
         """Return the sums for each quantity of an ask; InvalidValueError: its analysis has no such step."""
         del progress  # an ask has all that its answer depends on
-        plan, rows, numbers = self._plan, self._rows, [*map(int, ask.numbers)]
-        match plan.analyses[ask.analysis], ask.step:
+        plan, analysis, numbers = self._plan, self._plan.analyses[ask.analysis], [*map(int, ask.numbers)]
+        if isinstance(analysis, Regression) and ask.step.removeprefix(PROPENSITY) in FIT_STEPS:
+            rest = iter(numbers)
+            model = self._model(ask, analysis, rest)
+            with np.errstate(all="ignore"):  # far from any fit; what is not finite is held or refused
+                return FIT_STEPS[ask.step.removeprefix(PROPENSITY)](model, _reals(rest), ask.quantities)
+        rows, removed = passing(self._rows, analysis.subset, plan.codebook)
+        match analysis, ask.step:
+            case _, "filters":
+                return [removed]
             case Describe() as table, "cells":
                 return cell_sizes(plan, table, rows)
             case Describe() as table, "counts":
                 return table_one(plan, table, rows, numbers)
+            case Describe() as table, "values":
+                return value_counts(plan, table, rows, numbers)
             case Curves() as curves, "windows":
-                return event_windows(plan, curves, rows)
-            case Curves() as curves, "life":
-                return life_table(plan, curves, rows, numbers)
-            case Regression() as fit, step if step in _FIT_STEPS:
-                reals = np.array([number / (1 << UNIT_BITS) for number in numbers])
-                return _FIT_STEPS[step](fit, self._design(ask.analysis, fit), reals)
-        name = plan.analyses[ask.analysis].name
-        raise InvalidValueError(f"the analysis {name!r} has no step {ask.step!r}; upgrade ledgerfed")
+                return event_windows(FollowUp.of_curves(plan, curves, rows), curves)
+            case Curves() as curves, "life" | "split":
+                followed = FollowUp.of_curves(plan, curves, rows)
+                left_out = [len(rows) - len(followed.time)]
+                if plan.has_flags:
+                    return [*merged_life_table(followed, curves, numbers), left_out]
+                return [followed.fates(numbers), *([left_out, *followed.log_rank()] * (ask.step == "life"))]
+            case Regression() as fit, "life" | "split":
+                return [FollowUp.of_cases(plan, fit, self._cases_of(ask.analysis, fit)).fates(numbers)]
+        raise InvalidValueError(f"the analysis {analysis.name!r} has no step {ask.step!r}; upgrade ledgerfed")
 
     def pull(self, index: int, table: Mapping[str, Any]) -> Floats:
         """Return how far the site pulls each slope of a fit that stands, in standard errors; nobody asks."""
         (found,) = self.answer(Ask(index, "pull", (), tuple(table["influence"])))
         return np.array(found)
 
-    def _design(self, index: int, fit: Regression) -> Design:
-        if index not in self._designs:
-            codebook = {variable.name: variable for variable in self._plan.variables}
-            described = self._plan.describe if self._plan.has_flags else None
-            model = model_of(fit.formula, fit.family, fit.event, codebook=codebook, described=described)
-            self._designs[index] = design_of(model, self._rows, codebook)
-        return self._designs[index]
+    def _cases_of(self, index: int, fit: Regression) -> Cases:
+        if index not in self._cases:
+            self._cases[index] = cases_of(self._plan, fit, self._rows)
+        return self._cases[index]
+
+    def _model(self, ask: Ask, fit: Regression, numbers: Iterator[int]) -> SiteModel:
+        """Return the model of an ask, and take the propensity and the life table from its numbers."""
+        cases = self._cases_of(ask.analysis, fit)
+        if ask.step.startswith(PROPENSITY) and fit.propensity is not None and cases.treatment is not None:
+            return SiteModel(fit.propensity, cases.treatment)
+        theta = [*islice(numbers, 0 if fit.propensity is None else len(fit.propensity.terms))]
+        cells = cells_from_numbers(numbers, self._plan.baselines(fit)) if fit.methods.needs_life_table else []
+        blocks = blocks_with_events(cells)
+        hazard = [*islice(numbers, 2 * blocks * (fit.methods.baseline == COMMON and fit.is_weighted))]
+        if self._models.get(ask.analysis, (None,))[0] != (theta, cells, hazard):
+            weighted = cases.weighted(_reals(iter(theta)), fit.methods.estimand) if theta else cases
+            model = SiteModel(fit, weighted, PooledTimes(cells, hazard) if cells else None)
+            self._models[ask.analysis] = (theta, cells, hazard), model
+        return self._models[ask.analysis][1]
 
 
-def _guards(fit: Regression, design: Design, numbers: Floats) -> Sums:
-    del fit, numbers
-    return [design.guarded, [len(design.z), design.left_out]]
-
-
-def _first(fit: Regression, design: Design, numbers: Floats) -> Sums:
-    matrix = (_matrix if fit.family == COX else _products)(fit, design, numbers)
-    return [*matrix, [*design.guarded, len(design.z), design.left_out]]
-
-
-def _products(fit: Regression, design: Design, numbers: Floats) -> Sums:
-    del numbers
-    y = design.y / fit.outcome.ceiling if fit.family == POISSON else design.y
-    both = np.column_stack([design.z, y])
-    return [_triangle(both.T @ both)]
-
-
-def _start(fit: Regression, design: Design, numbers: Floats) -> Sums:
-    """Return a Poisson fit's first step of IRLS, from the means y + c; `numbers` is c."""
-    del fit
-    z, mean = design.z, design.y + numbers[0]
-    working = mean * np.log(np.where(mean > 0, mean, 1)) - numbers[0]
-    return [(z.T @ working).tolist(), _triangle((z.T * mean) @ z)]
-
-
-def _gradient(fit: Regression, design: Design, theta: Floats) -> Sums:
-    return [_derivatives(fit, design, theta).gradient().tolist()]
-
-
-def _matrix(fit: Regression, design: Design, theta: Floats) -> Sums:
-    found = _derivatives(fit, design, theta)
-    sums: Sums = [found.gradient().tolist(), _triangle(found.information())]
-    if fit.family == COX:
-        sums.append([int(design.y.sum())])
-    if fit.family == POISSON:
-        sums.append([found.held])
-    return sums
-
-
-def _pull(fit: Regression, design: Design, numbers: Floats) -> Sums:
-    """Return the site's pull on each slope; `numbers` are θ, and then a row of the inverse for each slope."""
-    theta, *inverse = numbers.reshape(-1, len(fit.terms))
-    return [(np.array(inverse) @ _derivatives(fit, design, theta).gradient()).tolist()]
-
-
-_FIT_STEPS: Final = {
-    "first": _first,
-    "guards": _guards,
-    "products": _products,
-    "start": _start,
-    "gradient": _gradient,
-    "matrix": _matrix,
-    "pull": _pull,
-}
-
-
-def _derivatives(fit: Regression, design: Design, theta: Floats) -> likelihoods.Derivatives:
-    if fit.family == COX:
-        return likelihoods.cox(design.z, design.outcome, design.y, theta)
-    if fit.family == POISSON:
-        largest = HELD_AT * fit.outcome.ceiling
-        return likelihoods.poisson(design.z, design.y, theta, largest_mean=largest)
-    family = likelihoods.binomial if fit.family == BINOMIAL else likelihoods.gaussian
-    return family(design.z, design.y, theta)
-
-
-def _triangle(matrix: Floats) -> Sequence[float]:
-    upper: list[float] = matrix[np.triu_indices(len(matrix))].tolist()
-    return upper
+def _reals(numbers: Iterator[int]) -> Floats:
+    return np.array([number / (1 << UNIT_BITS) for number in numbers])

@@ -7,15 +7,14 @@ Rules:
   under `by` and `C()`, and in Table 1 those with at most five values. Levels are spelled as statsmodels does;
 - other numbers have a range, rounded outwards to one significant digit of its length; times and counts
   start at 0, and a range under a logarithm stays within its domain;
-- a column of Table 1 whose median is near the range's start is `skewed`, and gets finer bins there. Else
-  the bins of whole numbers are equally many of them wide, and no edge is a whole number;
+- a column of Table 1 whose median is near the range's start is `skewed`, and gets finer bins there;
 - an event is 0 or 1, or says yes or no. Which of two other words is the event is never guessed.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import ROUND_CEILING, ROUND_FLOOR, Decimal
 from enum import Enum, auto
@@ -32,14 +31,17 @@ from ledgerfed.data.tables.answers import answers_of
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, HISTOGRAM_BINS, MAX_LEVELS, MILLION, POISSON
-from ledgerfed.tasks.statistics.formula import CATEGORY, parse
-from ledgerfed.tasks.statistics.variables import items_of, millionths
+from ledgerfed.tasks.statistics.expressions import columns_in
+from ledgerfed.tasks.statistics.formula import CATEGORY, parse, parse_factor
+from ledgerfed.tasks.statistics.levels import no_and_yes
+from ledgerfed.tasks.statistics.planned_fits import WEIGHTS
+from ledgerfed.tasks.statistics.planning import filters_of
+from ledgerfed.tasks.statistics.variables import items_of, millionths, texts_of
 
 _FINEST: Final = -6
 """The exponent of the finest step of a range: a plan has it in millionths."""
 _NAMED: Final = 4
-_HALF: Final = Decimal("0.5")
-_FEW: Final = 5
+FEW: Final = 5
 """Table 1 counts the values of a column with at most so many different numbers."""
 _SKEWED: Final = 1 / 6
 """A column is skewed if its median lies within this first share of its range."""
@@ -48,6 +50,8 @@ _SKEWED: Final = 1 / 6
 class Use(Enum):
     """What an analysis takes a column for."""
 
+    READ = auto()
+    """An expression names it."""
     DESCRIBED = auto()
     AS_IT_IS = auto()
     CATEGORY = auto()
@@ -65,6 +69,13 @@ _BY_TRANSFORM: Final = {
     "log1p": Use.ABOVE_MINUS_ONE,
 }
 _BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_ZERO}
+_BY_KEY: Final = {
+    **dict.fromkeys(("time", "entry", *WEIGHTS), Use.FROM_ZERO),
+    **dict.fromkeys(("by", "strata", "categorical"), Use.CATEGORY),
+    "event": Use.EVENT,
+    "exposure": Use.POSITIVE,
+}
+_LISTS: Final = ("strata", "categorical")
 _OF_NUMBERS: Final = {Use.NUMBER, Use.FROM_ZERO, Use.POSITIVE, Use.ABOVE_MINUS_ONE}
 
 
@@ -109,21 +120,30 @@ def column_of(series: nw.Series[Any]) -> Column:
     return Column(series.name, np.array(own, np.float64)[codes], values)
 
 
-def uses_in(analysis: Mapping[str, Any]) -> dict[str, set[Use]]:
-    """Return what an analysis, as `planning` takes it, uses each of its columns for."""
+def uses_in(analysis: Mapping[str, Any], of_all: Sequence[str] = ()) -> dict[str, set[Use]]:
+    """Return what an analysis, as `planning` takes it, uses its columns for; `of_all` are further filters."""
     uses = defaultdict(set)
     for name in analysis.get("columns", ()):
         uses[_name("each of columns", name)].add(Use.DESCRIBED)
-    if "formula" in analysis:
-        formula = parse(analysis["formula"])
-        usual = _BY_FAMILY.get(str(analysis.get("family", COX)), Use.NUMBER)
+    for key in (key for key in ("formula", "propensity") if key in analysis):
+        formula = parse(analysis[key])
+        usual = (
+            _BY_FAMILY.get(str(analysis.get("family", COX)), Use.NUMBER) if key == "formula" else Use.AS_IT_IS
+        )
         outcome = formula.outcome
         uses[outcome.column].add(_BY_TRANSFORM.get(outcome.transform, usual) if outcome.transform else usual)
         for factor in formula.factors:
             uses[factor.column].add(_BY_TRANSFORM.get(factor.transform, Use.NUMBER))
-    for key, use in (("time", Use.FROM_ZERO), ("event", Use.EVENT), ("by", Use.CATEGORY)):
-        if key in analysis:
+    if "offset" in analysis:
+        factor = parse_factor(_name("offset", analysis["offset"]))
+        uses[factor.column].add(_BY_TRANSFORM.get(factor.transform or "number", Use.NUMBER))
+    for key, use in _BY_KEY.items():
+        for name in texts_of(analysis[key], key, '["sex"]') if key in _LISTS and key in analysis else ():
+            uses[name].add(use)
+        if key in analysis and key not in _LISTS:
             uses[_name(key, analysis[key])].add(use)
+    for name in (name for text in filters_of(of_all, analysis) for name in columns_in(text)):
+        uses[name].add(Use.READ)
     return dict(uses)
 
 
@@ -131,7 +151,9 @@ def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     """Return a column's entry in the codebook; InvalidValueError: its values do not suit these uses."""
     if Use.EVENT in uses:
         _require_events(column)
-        return {"range": [0, 1]}
+        is_counted = not {Use.CATEGORY, Use.DESCRIBED}.isdisjoint(uses) and _are_no_and_yes(column)
+        levels = _levels(column) if is_counted else {}
+        return levels if levels and not column.holds_numbers else {"range": [0, 1]} | levels
     needs_numbers = not _OF_NUMBERS.isdisjoint(uses)
     if not column.holds_numbers:
         if needs_numbers and not column.is_binary:
@@ -140,7 +162,7 @@ def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
                 "convert it, or choose another column"
             )
         return {"range": [0, 1]} if needs_numbers else _levels(column)
-    has_levels = Use.CATEGORY in uses or (Use.DESCRIBED in uses and len(column.values) <= _FEW)
+    has_levels = Use.CATEGORY in uses or (Use.DESCRIBED in uses and len(column.values) <= FEW)
     has_range = needs_numbers or Use.AS_IT_IS in uses or not has_levels
     return (_range(column, uses) if has_range else {}) | (_levels(column) if has_levels else {})
 
@@ -194,21 +216,20 @@ def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     high = high if high > low else low + length
     if Use.FROM_ZERO in uses and most > 0 and (finite == finite.max()).sum() > 1:
         high = most  # where follow-up ends for many, the last bin must end too
-    if set(uses) == {Use.DESCRIBED} and finite.size:
+    if Use.DESCRIBED in uses and finite.size:
         return _for_histogram(finite, low, high)
     return {"range": [_plain(low), _plain(high)]}
 
 
 def _for_histogram(values: Floats, low: Decimal, high: Decimal) -> dict[str, Any]:
     """Return the entry whose bins give the closest quartiles."""
-    is_whole = (values == np.rint(values)).all()
-    width = int(values.max() - float(low)) // HISTOGRAM_BINS + 1
+    is_score = (values == np.rint(values)).all() and values.max() - float(low) < HISTOGRAM_BINS
     is_skewed = np.median(values) < float(low) + _SKEWED * float(high - low)
-    if is_skewed and not (is_whole and width == 1):
-        return {"range": [_plain(low), _plain(high)], "skewed": True}
-    if is_whole and width <= HISTOGRAM_BINS:
-        low, high = low - _HALF, low - _HALF + width * HISTOGRAM_BINS
-    return {"range": [_plain(low), _plain(high)]}
+    return {"range": [_plain(low), _plain(high)]} | ({"skewed": True} if is_skewed and not is_score else {})
+
+
+def _are_no_and_yes(column: Column) -> bool:
+    return no_and_yes([*map(str, column.values)]) == (0, 1)
 
 
 def _rounded(value: Decimal, like: Decimal, rounding: str) -> Decimal:

@@ -9,9 +9,11 @@ from ledgerfed.tasks.statistics.settings import analysis_in_words
 
 def data_use(plan: AnalysisPlan) -> DataUse:
     """Return the codebook's columns, and the analyses."""
-    table = "one table, in all its rows (and its ids, only for this site's own record of patients)"
+    table = "one table, in all its rows (and its ids and visits, only to tell this site's patients apart)"
     return DataUse(
-        reads=(Read(table, tuple(variable.name for variable in plan.variables)),),
+        reads=(
+            Read(table, tuple(variable.name for variable in plan.variables if variable.expression is None)),
+        ),
         results=tuple(map(analysis_in_words, plan.analyses)),
         how_often=(
             "one answer for each sum until the plan is complete, and then nothing more; a model takes a sum "

@@ -18,8 +18,8 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, POISSON, Describe, Term
 from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, parse
 from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
-from ledgerfed.tasks.statistics.levels import no_and_yes
-from ledgerfed.tasks.statistics.rows import Rows, numbers_of
+from ledgerfed.tasks.statistics.levels import no_and_yes, numbers_of
+from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns, indicator, numeric_term
 from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_binary
 
@@ -98,11 +98,11 @@ def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
 def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
     """Return a model's design on those of a site's rows that are complete."""
     complete = _Complete(rows.complete(model.uses), codebook)
-    z = np.column_stack([_scaled(complete.column(column), column.term) for column in model.columns])
+    z = np.column_stack([scaled(complete.column(column), column.term) for column in model.columns])
     y = complete.column(model.response)
     return Design(
         z=z,
-        y=_scaled(y, model.response.term) if model.family == GAUSSIAN else y,
+        y=scaled(y, model.response.term) if model.family == GAUSSIAN else y,
         outcome=complete.column(model.outcome),
         guarded=tuple(map(complete.count, (*model.guards, *model.cross_table))),
         left_out=len(rows) - len(z),
@@ -132,7 +132,13 @@ def _named(column: DesignColumn, name: str) -> DesignColumn:
     return replace(column, term=replace(column.term, name=name))
 
 
-def _scaled(values: Floats, term: Term) -> Floats:
+def factor_values(factor: Factor, values: Mapping[str, Floats], codebook: Codebook) -> Floats:
+    """Return a numeric factor in each row."""
+    return _TRANSFORMS[factor.transform](numbers_of(values[factor.column], codebook[factor.column]))
+
+
+def scaled(values: Floats, term: Term) -> Floats:
+    """Return a term's values with its range as [-1, 1]; an indicator stays as it is."""
     if term.is_indicator:
         return values
     return (values - (term.low + term.high) / (2 * MILLION)) / ((term.high - term.low) / (2 * MILLION))
@@ -148,8 +154,7 @@ class _Complete:
     def column(self, column: DesignColumn) -> Floats:
         found = self._having(column.levels).astype(np.float64)
         for factor in column.numbers:
-            numbers = numbers_of(self.values[factor.column], self.codebook[factor.column])
-            found *= _TRANSFORMS[factor.transform](numbers)
+            found *= factor_values(factor, self.values, self.codebook)
         return found
 
     def count(self, guard: Guard) -> int:

@@ -1,6 +1,6 @@
 """Parses a model formula. It comes from another organisation, so it is data: nothing in it is ever evaluated.
 
-    formula = factor "~" product {"+" product}
+    formula = factor "~" ("1" | ["1" "+"] product {"+" product})
     product = term {"*" term}
     term    = factor {":" factor}
     factor  = name | "C(" name ["," "Treatment(" ["reference="] level ")"] ")"
@@ -19,6 +19,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from keyword import iskeyword
 from typing import Final, NamedTuple, NoReturn
 
 from ledgerfed.display.text import visible, without_middle
@@ -41,11 +42,14 @@ _GRAMMAR: Final = (
     '"dead ~ age + C(arm)"'
 )
 _QUOTE: Final = 'write a name with spaces or signs as Q("the name")'
+_DERIVE: Final = 'derive anything else under [columns], as in late = "days > 30"'
 _INTERCEPT: Final = "leave it out: a GLM always has an intercept, and a Cox model none"
 _REFERENCE: Final = 'choose the reference as in C(arm, Treatment("b")), or put it first among the levels'
 _REMEDIES: Final = {
     **dict.fromkeys(("0", "1", "-1"), _INTERCEPT),
     "-": f"list the terms that you want, as none can be taken away, nor the intercept; {_QUOTE}",
+    "offset": 'give it beside the formula, as in offset = "np.log(years)"',
+    "strata": 'give them beside the formula, as in strata = "sex"',
     "(": "multiply it out, as in a*c + b*c",
     **dict.fromkeys(("**", "^"), "write a power as I(x**2), and an interaction as a*b"),
 }
@@ -99,6 +103,17 @@ def parse(text: str) -> Formula:
     return formula
 
 
+def parse_factor(text: str) -> Factor:
+    """Return one factor, such as an offset; InvalidValueError: it is outside the grammar."""
+    return _Parser(text[: LONGEST + 1]).lone_factor()
+
+
+def spelled_column(name: str) -> str:
+    """Return a column's name as a formula or an expression has it."""
+    quote = "'" if '"' in name else '"'
+    return name if name.isidentifier() and not iskeyword(name) else f"Q({quote}{name}{quote})"
+
+
 class _Token(NamedTuple):
     kind: str
     text: str
@@ -116,12 +131,18 @@ class _Parser:
     def formula(self) -> Formula:
         outcome = self._factor()
         self._expect("~", f'begin with one outcome and ~, as in "dead ~ age"; {_QUOTE}')
-        terms = self._product()
+        terms = [] if self._skip("1") else self._product()
         while self._skip("+"):
             terms = self._distinct([*terms, *self._product()])
         if self._next.kind != "end":
             self._unexpected(f"join terms with +, : or *; {_QUOTE}", _REMEDIES)
         return Formula(outcome, tuple(terms))
+
+    def lone_factor(self) -> Factor:
+        factor = self._factor()
+        if self._next.kind != "end":
+            self._unexpected(f"name one column, or np.log of one; {_DERIVE}")
+        return factor
 
     def _product(self) -> list[Interaction]:
         terms = [self._term()]
@@ -145,7 +166,7 @@ class _Parser:
         transform = function.removeprefix("np.")
         if transform in _FUNCTIONS and self._opens(function):
             name, column = self._name()
-            self._expect(")", f"{function} takes one column; compute anything else as a column of the table")
+            self._expect(")", f"{function} takes one column; {_DERIVE}")
             return Factor(f"{function}({name})", column, transform)
         return Factor(*self._name())
 
@@ -167,7 +188,7 @@ class _Parser:
         return Factor(f"C({name}, Treatment({keyword}{spelled}))", column, CATEGORY, level)
 
     def _power(self) -> Factor:
-        remedy = "I takes only x**2 and x**3; compute anything else as a column of the table"
+        remedy = f"I takes only x**2 and x**3; {_DERIVE}"
         name, column = self._name()
         self._expect("**", remedy)
         if self._next.text not in _POWERS:

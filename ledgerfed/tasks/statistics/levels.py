@@ -17,7 +17,9 @@ from math import isnan, nan
 import numpy as np
 
 from ledgerfed.data.modalities.labels import label
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.answers import answers_of
+from ledgerfed.protocol.analysis_plan import Variable
 
 
 def level_of(text: str, levels: Sequence[str], number: float = nan, answer: float = nan) -> int | None:
@@ -52,6 +54,14 @@ def number_of(level: str) -> float:
         return float(level)
     except ValueError:
         return nan
+
+
+def numbers_of(values: Floats, variable: Variable) -> Floats:
+    """Return a numeric variable's numbers; if it has levels too, its `values` are their indices."""
+    if not variable.levels:
+        return values
+    numbers = np.array([*map(number_of, variable.levels), np.nan])
+    return numbers[np.nan_to_num(values, nan=-1).astype(np.intp)]
 
 
 def are_numbers(levels: Sequence[str]) -> bool:

@@ -1,4 +1,4 @@
-"""A site's gradient and information matrix of the four log-likelihoods, at a point θ.
+"""A site's derivatives of the log-likelihood of a generalised linear model, at a point θ.
 
 The design `z` is [n, d], θ is [d], a gradient [d] and a matrix [d, d]. All are finite for every finite θ,
 since another member's false totals can move θ far from any fit. They cost O(n·d) and O(n·d²).
@@ -7,96 +7,105 @@ since another member's false totals can move θ far from any fit. They cost O(n�
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Protocol
 
 import numpy as np
 
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.analysis_plan import BINOMIAL, GAUSSIAN
+from ledgerfed.tasks.statistics.cases import Cases
 
-_EXPONENTS: Final = 300.0
-"""Weights whose logarithms differ by at most this are added at one scale."""
+LARGEST_EXPONENT: Final = 100.0
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Derivatives:
-    """The gradient zᵀ·`residuals`, and the information zᵀ·diag(`weights`)·z − `means`ᵀ·`means`.
-
-    `held` counts the rows whose Poisson mean was held at its limit.
-    """
-
-    z: Floats
-    residuals: Floats
-    weights: Floats
-    means: Floats | None = None
-    held: int = 0
+class Derivatives(Protocol):
+    """A site's likelihood at a point."""
 
     def gradient(self) -> Floats:
         """Return the first derivatives."""
-        return self.z.T @ self.residuals
 
     def information(self) -> Floats:
         """Return the negated second derivatives."""
-        weighted = (self.z.T * self.weights) @ self.z
-        return weighted if self.means is None else weighted - self.means.T @ self.means
+
+    def scores(self) -> Floats:
+        """Return each row's part of the gradient, [n, d]."""
 
 
-def gaussian(z: Floats, y: Floats, theta: Floats) -> Derivatives:
-    """Return the derivatives of a linear model with a variance of 1."""
-    return Derivatives(z, y - z @ theta, np.ones(len(y)))
+@dataclass(frozen=True, slots=True, eq=False)
+class LinearPredictor:
+    """The derivatives of rows with `weights`, `residuals` and `variances`; `held` means were limited."""
+
+    z: Floats
+    weights: Floats
+    residuals: Floats
+    variances: Floats
+    held: int = 0
+
+    def gradient(self) -> Floats:
+        return self.z.T @ (self.weights * self.residuals)
+
+    def information(self) -> Floats:
+        return (self.z.T * (self.weights * self.variances)) @ self.z
+
+    def scores(self) -> Floats:
+        return self.z * (self.weights * self.residuals)[:, None]
+
+    def pearson(self) -> float:
+        """Return Pearson's chi-square."""
+        return float(self.weights @ (self.residuals**2 / np.maximum(self.variances, 1e-100)))
 
 
-def binomial(z: Floats, y: Floats, theta: Floats) -> Derivatives:
-    """Return the derivatives of a logistic regression; `y` is 0 or 1."""
-    mean = np.exp(-np.logaddexp(0.0, -(z @ theta)))
-    return Derivatives(z, y - mean, mean * (1 - mean))
+def mean_and_variance(family: str, predictor: Floats) -> tuple[Floats, Floats]:
+    """Return those of the outcome; a linear model has the variance 1."""
+    if family == GAUSSIAN:
+        return predictor, np.ones_like(predictor)
+    if family == BINOMIAL:
+        mean = np.exp(-np.logaddexp(0.0, -predictor))
+        return mean, mean * (1 - mean)
+    mean = np.exp(np.minimum(predictor, LARGEST_EXPONENT))
+    return mean, mean
 
 
-def poisson(z: Floats, y: Floats, theta: Floats, *, largest_mean: float) -> Derivatives:
-    """Return the derivatives of a Poisson regression; they are exact unless a mean was `held`."""
-    predictor, limit = z @ theta, np.log(largest_mean)
-    mean = np.exp(np.minimum(predictor, limit))
-    return Derivatives(z, y - mean, mean, held=int((predictor > limit).sum()))
+def common_intercept(family: str, cases: Cases, theta: Floats, limit: float = np.inf) -> LinearPredictor:
+    """Return the derivatives of all terms; they are exact unless a linear predictor is above the `limit`."""
+    predictor = cases.design.z @ theta + cases.offset
+    mean, variance = mean_and_variance(family, np.minimum(predictor, limit))
+    held = int((predictor > limit).sum())
+    return LinearPredictor(cases.design.z, cases.weights, cases.design.y - mean, variance, held)
 
 
-def cox(z: Floats, time: Floats, event: Floats, theta: Floats) -> Derivatives:
-    """Return the derivatives of one stratum's partial likelihood, with Efron's handling of ties.
+def own_intercept(family: str, cases: Cases, z: Floats, theta: Floats) -> LinearPredictor:
+    """Return the derivatives in the slopes `z`, with the site's intercept at its maximum.
 
-    Who is censored at the time of an event is still at risk. The l-th of m tied events, from 0, has the risk
-    set without the share l/m of each of the m. Rows are sorted once, from the latest time on, so that each
-    risk set is a running sum.
+    The intercept never leaves the site. If all rows have one outcome it is infinite, and they tell nothing.
     """
-    if not event.any():
-        return Derivatives(z[:0], event[:0], event[:0])
-    order = np.argsort(-time, kind="stable")
-    z, time, event = z[order] - z.mean(axis=0), time[order], event[order]  # centred, or digits cancel
-    is_first = np.append(True, time[1:] != time[:-1])
-    starts, time_of = np.flatnonzero(is_first), np.cumsum(is_first) - 1
-
-    # Each time has its own scale, the largest risk in its risk set, so that no sum overflows or vanishes.
-    predictor = z @ theta
-    scales = np.maximum.accumulate(np.maximum.reduceat(predictor, starts))
-    risk = np.exp(predictor - scales[time_of])
-    moments = risk[:, None] * np.column_stack([np.ones(len(z)), z])
-    at_risk = _running_sums(np.add.reduceat(moments, starts), scales)
-    tied = np.add.reduceat(moments * event[:, None], starts)
-
-    when = time_of[event > 0]
-    share = (np.arange(len(when)) - np.searchsorted(when, when)) / np.bincount(when)[when]
-    risk_sets = at_risk[when] - share[:, None] * tied[when]
-    hazard = np.bincount(when, 1 / risk_sets[:, 0], len(starts)).astype(np.float64)
-    spared = np.bincount(when, share / risk_sets[:, 0], len(starts))
-    cumulative = _running_sums(hazard[::-1, None], -scales[::-1])[::-1, 0]
-    expected = risk * (cumulative[time_of] - event * spared[time_of])
-    return Derivatives(z, event - expected, expected, risk_sets[:, 1:] / risk_sets[:, :1])
+    y, weights = cases.design.y, cases.weights
+    if is_idle(family, y):
+        return LinearPredictor(z * 0, weights, y * 0, y * 0)
+    predictor = z @ theta + cases.offset
+    mean, variance = mean_and_variance(family, predictor + intercept_of(family, y, weights, predictor))
+    working = weights * variance
+    centred = z - working @ z / working.sum() if working.sum() > 1e-200 else z - z.mean(axis=0)
+    return LinearPredictor(centred, weights, y - mean, variance)
 
 
-def _running_sums(values: Floats, scales: Floats) -> Floats:
-    """Return, for each t, the sum over u ≤ t of values[u]·exp(scales[u] − scales[t]); the scales ascend."""
-    sums, start = np.empty_like(values), 0
-    while start < len(values):
-        end = int(np.searchsorted(scales, scales[start] + _EXPONENTS, side="right"))
-        lift = np.exp(scales[start:end] - scales[start])[:, None]
-        carried = sums[start - 1] * np.exp(scales[start - 1] - scales[start]) if start else 0.0
-        sums[start:end] = (carried + np.cumsum(values[start:end] * lift, axis=0)) / lift
-        start = end
-    return sums
+def is_idle(family: str, y: Floats) -> bool:
+    """Return whether rows with an intercept of their own say nothing about slopes."""
+    return not len(y) or (family != GAUSSIAN and (not y.any() or (family == BINOMIAL and bool(y.all()))))
+
+
+def intercept_of(family: str, y: Floats, weights: Floats, predictor: Floats, precision: float = 0.0) -> float:
+    """Return the most likely intercept, under a normal prior of this `precision` unless it is linear."""
+    from scipy.optimize import brentq
+
+    if family == GAUSSIAN:
+        return float(weights @ (y - predictor) / weights.sum())
+    top = float(predictor.max())
+
+    def slope(shift: float) -> float:
+        return float(weights @ (y - mean_and_variance(family, predictor + shift)[0]) - shift * precision)
+
+    low, high = min(-top, 0) - LARGEST_EXPONENT, max(-float(predictor.min()), 0) + LARGEST_EXPONENT
+    if not slope(low) > 0 > slope(high):
+        return low if slope(low) <= 0 else high
+    return float(brentq(slope, low, high, xtol=1e-13, maxiter=500))

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.options import setting
-from ledgerfed.protocol.analysis_plan import ROUND_TO
+from ledgerfed.protocol.analysis_plan import MIN_SITES, ROUND_TO
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -16,6 +16,19 @@ class Controls:
     min_cell: int = setting(5, "Smaller counts are redacted in what is released; members see them all.")
     round_to: int = setting(ROUND_TO, "Released counts are rounded to a multiple of it.")
     rows_per_column: int = setting(10, "A model needs so many complete rows for each of its terms.")
+    min_sites: int = setting(
+        MIN_SITES, "Random intercepts, errors by site and heterogeneity need so many members with rows."
+    )
+    subset: tuple[str, ...] = setting(
+        (), "Every analysis has only the rows that meet it.", metavar="CONDITION"
+    )
+    id_col: str | None = setting(
+        None, "The column of patients' ids, whose rows are joined; empty keeps all rows.", metavar="COLUMN"
+    )
+    visit_col: str | None = setting(None, "The column that tells a patient's rows apart.", metavar="COLUMN")
+    visit: str | None = setting(
+        None, "The visit, or REDCap's event, whose value counts where a patient has several.", metavar="NAME"
+    )
 
 
 GROUPS: Final = (Controls,)

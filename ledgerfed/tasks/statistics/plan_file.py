@@ -24,6 +24,7 @@ _CODEBOOK: Final = """
 #   age = {range = [18, 110]}
 #   arm = {levels = ["control", "treated"]}
 #   dead = {levels = ["no", "yes"]}  # an event: the second level; cells may say 0/1, True/False or Y/N
+#   band = "cut(age, [0, 65, 110])"  # derived from other columns
 [columns]
 """
 _TO_FILL: Final = '# FILL IN: these are the columns of your table. Remove the "#" of those that you use.\n'
@@ -49,12 +50,15 @@ _EXAMPLES: Final = """\
 # kind = "glm"
 # formula = "dead ~ age + C(arm)"
 # family = "binomial"  # or gaussian, poisson
+# site_effects = "fixed"  # adjusts for site; or "random"
+# heterogeneity = "arm"
 
 # [[analysis]]
 # name = "hazards"
 # kind = "cox"
-# formula = "days ~ age + C(arm)"
+# formula = "days ~ age + C(arm)"  # stratified by site
 # event = "dead"
+# subset = "age >= 18"
 """
 
 
@@ -94,7 +98,14 @@ class WrittenPlan(Controls):
 
     def lines(self) -> Lines:
         """Return the plan's lines of a new `federation.toml`; without analyses, a template."""
-        return Lines(model="", least=declared_lines(self), tables="".join(self._tables()))
+        return Lines(model="", least=self._settings(), tables="".join(self._tables()))
+
+    def text(self) -> str:
+        """Return the plan as a file of its own."""
+        return self._settings() + "".join(self._tables())
+
+    def _settings(self) -> str:
+        return declared_lines(self, *(key for key in CONTROLS if getattr(self, key) != ()))
 
     def _tables(self) -> Iterator[str]:
         yield _CODEBOOK

@@ -7,30 +7,41 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from decimal import Context
+from dataclasses import replace
+from functools import lru_cache
+from itertools import count
 from numbers import Integral
 from typing import Any, Final
 
 from ledgerfed.consensus.totals.statistics.analyses import require_within_limits
+from ledgerfed.data.modalities.labels import label
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import (
-    BINOMIAL,
     COX,
-    GAUSSIAN,
     MAX_MIN_CELL,
-    POISSON,
+    MAX_TIMES,
     ROUND_TO,
-    TIME_BINS,
+    Analysis,
     AnalysisPlan,
     Curves,
     Describe,
     Regression,
 )
-from ledgerfed.tasks.statistics.design import model_of
-from ledgerfed.tasks.statistics.formula import parse
+from ledgerfed.tasks.statistics.cases import columns_of
+from ledgerfed.tasks.statistics.derived_columns import codebook_of, with_sources
+from ledgerfed.tasks.statistics.entries import written_analysis
+from ledgerfed.tasks.statistics.expressions import columns_in, condition, conditions_in, evaluated
+from ledgerfed.tasks.statistics.options import Controls
+from ledgerfed.tasks.statistics.planned_fits import (
+    COX_KEYS,
+    GLM_KEYS,
+    Entry,
+    default_edges,
+    regression_of,
+    text_of,
+)
 from ledgerfed.tasks.statistics.variables import (
     Codebook,
-    codebook_of,
     find,
     items_of,
     millionths,
@@ -39,63 +50,59 @@ from ledgerfed.tasks.statistics.variables import (
     require_consistent,
     require_known,
     require_levels,
+    texts_of,
     written,
 )
 
 _KEYS: Final = {
-    "describe": ("columns", "by"),
+    "describe": ("columns", "by", "categorical"),
     "kaplan_meier": ("time", "event", "by", "times"),
-    "glm": ("formula", "family"),
-    COX: ("formula", "event"),
+    "glm": GLM_KEYS,
+    COX: COX_KEYS,
 }
-_EXAMPLES: Final = {"by": "arm", "time": "days", "event": "dead", "formula": "y ~ age + C(arm)"}
+_TICKS: Final = 20
 _MOST_ROWS_PER_COLUMN: Final = 1 << 20
 _AGAIN: Final = "do not take part, and ask the founder to make the plan with ledgerfed"
-_Entry = Mapping[str, Any]
 
 
 def make_plan(
-    analyses: Sequence[Mapping[str, Any]],
-    columns: Mapping[str, Mapping[str, Any]],
-    *,
-    min_cell: int = 5,
-    round_to: int | None = ROUND_TO,
-    rows_per_column: int = 10,
+    analyses: Sequence[Mapping[str, Any]], columns: Mapping[str, Any], **chosen: Any
 ) -> AnalysisPlan:
     """Return the plan of `[[analysis]]` tables and a codebook `[columns]`, as in docs/how-to/statistics.md.
 
-    Without `round_to` it is the plan with flags that a study founded under rules 7 has.
+    `chosen` are `Controls`. With `round_to=None` it is the plan with flags that a study of rules 7 has.
     Raises:
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.
     """
-    codebook, entries = codebook_of(columns), _named(analyses)
-    describe, curves, regressions = list[Describe](), list[Curves](), list[Regression]()
-    described = describe if round_to is None else None
+    controls, codebook, entries = Controls(**chosen), codebook_of(columns), _named(analyses)
+    has_flags, found = chosen.get("round_to", ROUND_TO) is None, list[Analysis]()
     for name, entry in sorted(entries.items(), key=lambda item: item[1]["kind"] != "describe"):
+        described = [one for one in found if isinstance(one, Describe)] if has_flags else None
         with _about(name):  # tables come first, as with flags the guards of a regression depend on them
-            if entry["kind"] == "describe":
-                describe.append(_describe(name, entry, codebook))
-            elif entry["kind"] == "kaplan_meier":
-                curves.append(_curves(name, entry, codebook))
-            else:
-                regressions.append(_regression(name, entry, codebook, described))
-    used = {name for table in describe for name in (*table.columns, table.by)}
-    used |= {name for one in curves for name in (one.time, one.event, one.by)}
-    used |= {name for fit in regressions for name in (*parse(fit.formula).columns, fit.event)}
+            found.append(_analysis(name, entry, controls.subset, codebook, described))
+    used = with_sources(
+        (name for analysis in found for name in _columns_of(analysis)),
+        {name: variable.expression for name, variable in codebook.items()},
+    )
     plan = AnalysisPlan(
         variables=tuple(variable for name, variable in codebook.items() if name in used),
-        min_cell=_whole("min_cell", min_cell, MAX_MIN_CELL),
-        rows_per_column=_whole("rows_per_column", rows_per_column, _MOST_ROWS_PER_COLUMN),
-        describe=tuple(describe),
-        curves=tuple(curves),
-        regressions=tuple(regressions),
-        round_to=None if round_to is None else _whole("round_to", round_to, MAX_MIN_CELL, least=1),
+        min_cell=_whole("min_cell", controls.min_cell, MAX_MIN_CELL),
+        rows_per_column=_whole("rows_per_column", controls.rows_per_column, _MOST_ROWS_PER_COLUMN),
+        describe=tuple(one for one in found if isinstance(one, Describe)),
+        curves=tuple(one for one in found if isinstance(one, Curves)),
+        regressions=tuple(one for one in found if isinstance(one, Regression)),
+        round_to=None if has_flags else _whole("round_to", controls.round_to, MAX_MIN_CELL, least=1),
+        min_sites=_whole("min_sites", controls.min_sites, MAX_MIN_CELL, least=2),
+        id_col=controls.id_col,
+        visit_col=controls.visit_col,
+        visit=None if controls.visit is None else label(controls.visit),
     )
     require_within_limits(plan)
     _require_rounding(plan)
     return plan
 
 
+@lru_cache(maxsize=8)
 def require_derivable(plan: AnalysisPlan) -> None:
     """Refuse another organisation's plan unless `make_plan` gives the same for its formulas and codebook.
 
@@ -107,21 +114,67 @@ def require_derivable(plan: AnalysisPlan) -> None:
     """
     require_within_limits(plan)
     _require_rounding(plan)
-    codebook = {variable.name: variable for variable in plan.variables}
+    codebook, earlier = plan.codebook, {one.name: one for one in plan.variables if one.expression is None}
     for variable in plan.variables:
         require_consistent(variable)
-    for curves in plan.curves:
-        with _about(curves.name):
-            _, high = range_from_zero(find(codebook, curves.time), "a time")
-            require_binary(find(codebook, curves.event), "an event")
-            if curves.edges[-1] != high:
-                raise InvalidValueError(f"its bins do not end with the range, at {written(high)}; {_AGAIN}")
-    for fit in plan.regressions:
-        given = {"family": fit.family} if fit.has_intercept else {"event": fit.event}
-        with _about(fit.name):
-            entry = {"kind": fit.kind, "formula": fit.formula, **given}
-            if _regression(fit.name, entry, codebook, plan.describe if plan.has_flags else None) != fit:
-                raise InvalidValueError(f"its terms or guards do not follow from {fit.formula!r}; {_AGAIN}")
+        if variable.expression is not None:
+            evaluated(variable.expression, {}, earlier)
+            earlier[variable.name] = variable
+    for analysis in plan.analyses:
+        with _about(analysis.name):
+            _require_same(plan, analysis, codebook)
+
+
+def _require_same(plan: AnalysisPlan, analysis: Analysis, codebook: Codebook) -> None:
+    if isinstance(analysis, Curves):
+        _, high = range_from_zero(find(codebook, analysis.time), "a time")
+        if analysis.edges[-1] != high:
+            raise InvalidValueError(f"its bins do not end with the range, at {written(high)}; {_AGAIN}")
+    entry = written_analysis(analysis)
+    again = _analysis(analysis.name, entry, (), codebook, plan.describe if plan.has_flags else None)
+    if isinstance(analysis, Regression) and again != analysis:
+        raise InvalidValueError(f"its terms or guards do not follow from {analysis.formula!r}; {_AGAIN}")
+    if not plan.has_flags and again != analysis:
+        raise InvalidValueError(f"its bins or filters are not those that its settings give; {_AGAIN}")
+
+
+def _analysis(
+    name: str, entry: Entry, of_all: Sequence[str], codebook: Codebook, described: Sequence[Describe] | None
+) -> Analysis:
+    """Return an analysis with the filters `of_all` before its own; only one with flags has `described`."""
+    subset = filters_of(of_all, entry)
+    for text in subset:
+        condition(text, {}, codebook)
+    if entry["kind"] == "describe":
+        return replace(_describe(name, entry, codebook), subset=subset)
+    if entry["kind"] == "kaplan_meier":
+        return replace(_curves(name, entry, codebook, has_flags=described is not None), subset=subset)
+    return regression_of(name, entry, subset, codebook, described)
+
+
+def filters_of(of_all: Sequence[str], entry: Entry) -> tuple[str, ...]:
+    """Return an analysis's filters after those of the plan, each condition once."""
+    texts = [
+        text
+        for given in (of_all, entry.get("subset", ()))
+        if not (isinstance(given, list | tuple) and not given)
+        for text in texts_of(given, "subset", '["age >= 18"]')
+    ]
+    found = [part for text in texts for part in conditions_in(text)]
+    if found != (again := [part for text in found for part in conditions_in(text)]):
+        return filters_of(again, {})
+    for text in (text for text in found if not columns_in(text)):
+        raise InvalidValueError(f'the filter {text!r:.80} uses no column; write one as "age >= 18"')
+    return tuple(dict.fromkeys(found))
+
+
+def _columns_of(analysis: Analysis) -> Iterator[str]:
+    yield from (name for text in analysis.subset for name in columns_in(text))
+    if isinstance(analysis, Regression):
+        yield from columns_of(analysis)
+    else:
+        own = analysis.columns if isinstance(analysis, Describe) else (analysis.time, analysis.event)
+        yield from filter(None, (*own, analysis.by))
 
 
 def _require_rounding(plan: AnalysisPlan) -> None:
@@ -132,9 +185,9 @@ def _require_rounding(plan: AnalysisPlan) -> None:
         )
 
 
-def _named(analyses: object) -> dict[str, _Entry]:
+def _named(analyses: object) -> dict[str, Entry]:
     """Return the analyses by name, each with a known kind and only its keys; None counts as left out."""
-    named: dict[str, _Entry] = {}
+    named: dict[str, Entry] = {}
     if not analyses:
         raise InvalidValueError('the plan has no analysis; add one under [[analysis]], as kind = "describe"')
     for number, given in enumerate(items_of(analyses, "analysis", "the tables [[analysis]]"), 1):
@@ -148,7 +201,7 @@ def _named(analyses: object) -> dict[str, _Entry]:
             raise InvalidValueError(f'analysis {number} has the name {name!r:.80}; write one as "table1"')
         if name in named:
             raise InvalidValueError(f"two analyses are called {name!r}; give each a name of its own")
-        require_known(entry, ("name", "kind", *_KEYS[kind]), f"the analysis {name!r}")
+        require_known(entry, ("name", "kind", *_KEYS[kind], "subset"), f"the analysis {name!r}")
         named[name] = entry
     return named
 
@@ -161,81 +214,61 @@ def _about(name: str) -> Iterator[None]:
         raise InvalidValueError(f"analysis {name!r:.80}: {error}") from error
 
 
-def _describe(name: str, entry: _Entry, codebook: Codebook) -> Describe:
-    given = entry.get("columns")
-    columns = [given] if isinstance(given, str) else items_of(given, "columns", '["age", "sex"]')
+def _describe(name: str, entry: Entry, codebook: Codebook) -> Describe:
+    columns = texts_of(entry.get("columns"), "columns", '["age", "sex"]')
     for column in columns:
-        if not isinstance(column, str):
-            raise InvalidValueError(f'columns lists names in quotes, such as "age"; got {column!r:.80}')
         find(codebook, column)
     by = _by(entry, codebook)
     if by in columns:
         raise InvalidValueError(f"{by!r} makes the groups, whose sizes are shown; leave it out of columns")
-    return Describe(name, tuple(columns), by)
+    categorical = texts_of(entry["categorical"], "categorical", '["grade"]') if "categorical" in entry else ()
+    for column in categorical:
+        if column not in columns:
+            raise InvalidValueError(f"categorical has {column!r}, which is not described; add it to columns")
+        require_levels(codebook[column], "categorical")
+    return Describe(name, columns, by, tuple(one for one in categorical if codebook[one].is_numeric))
 
 
-def _curves(name: str, entry: _Entry, codebook: Codebook) -> Curves:
-    time, event = _text(entry, "time"), _text(entry, "event")
+def _curves(name: str, entry: Entry, codebook: Codebook, *, has_flags: bool) -> Curves:
+    time, event = text_of(entry, "time"), text_of(entry, "event")
     if time == event:
         raise InvalidValueError(f"{time!r} is both the time and the event; name two columns")
     _, high = range_from_zero(find(codebook, time), "a time")
     require_binary(find(codebook, event), "an event")
-    inner = _chosen_edges(entry["times"], time, high) if "times" in entry else _default_edges(high)
-    return Curves(name, time, event, _by(entry, codebook), tuple(sorted({0, *inner, high})))
+    asked = _asked_times(entry["times"], time, high) if "times" in entry else ()
+    inner = (
+        asked if has_flags and asked else (*(asked or _ticks(high) * (not has_flags)), *default_edges(high))
+    )
+    edges = tuple(sorted({0, *inner, high}))
+    return Curves(name, time, event, _by(entry, codebook), edges, () if has_flags else asked)
 
 
-def _default_edges(high: int) -> list[int]:
-    """Return edges of three digits that are closest at the start, where most are at risk."""
-    rounding = Context(prec=3)
-    edges = (int(rounding.divide(high * step**2, TIME_BINS**2)) for step in range(1, TIME_BINS))
-    return [edge for edge in edges if edge < high]
+def _ticks(high: int) -> tuple[int, ...]:
+    """Return the multiples of a round step, some of which stand in for asked times."""
+    steps = (digit * 10**power for power in count() for digit in (1, 2, 5))
+    step = next(step for step in steps if high // step <= _TICKS)
+    return tuple(range(step, high, step))
 
 
-def _chosen_edges(given: object, time: str, high: int) -> list[int]:
-    edges = [round(millionths(edge, "times")) for edge in items_of(given, "times", "[30, 90, 365]")]
-    for edge in edges:
-        if not 0 <= edge <= high:
+def _asked_times(given: object, time: str, high: int) -> tuple[int, ...]:
+    times = {round(millionths(one, "times")) for one in items_of(given, "times", "[30, 90, 365]")}
+    for one in sorted(times):
+        if not 0 <= one <= high:
             raise InvalidValueError(
-                f"times has {written(edge)}, and {time!r} runs from 0 to {written(high)}; leave that time "
+                f"times has {written(one)}, and {time!r} runs from 0 to {written(high)}; leave that time "
                 "out, or widen the range"
             )
-    return edges
+    if len(times - {0}) > MAX_TIMES:
+        raise InvalidValueError(f"it asks for {len(times)} times; give 1 to {MAX_TIMES} times")
+    return tuple(sorted(times))
 
 
-def _regression(
-    name: str, entry: _Entry, codebook: Codebook, described: Sequence[Describe] | None
-) -> Regression:
-    formula, is_cox = _text(entry, "formula"), entry["kind"] == COX
-    family, event = (COX, _text(entry, "event")) if is_cox else (entry.get("family", GAUSSIAN), None)
-    if not is_cox and not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
-        raise InvalidValueError(f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}')
-    model = model_of(formula, family, event, codebook=codebook, described=described)
-    return Regression(
-        name=name,
-        family=family,
-        formula=formula,
-        outcome=model.outcome.term,
-        event=event,
-        terms=tuple(column.term for column in model.columns),
-        guards=tuple(guard.name for guard in model.guards),
-        cross_table=tuple(cell.name for cell in model.cross_table),
-    )
-
-
-def _by(entry: _Entry, codebook: Codebook) -> str | None:
+def _by(entry: Entry, codebook: Codebook) -> str | None:
     if "by" not in entry:
         return None
-    by = _text(entry, "by")
+    by = text_of(entry, "by")
     require_levels(find(codebook, by), "by")
     return by
-
-
-def _text(entry: _Entry, key: str) -> str:
-    text = entry.get(key)
-    if not isinstance(text, str) or not text:
-        found = "is missing" if text is None else f"is {text!r:.80}"
-        raise InvalidValueError(f'{key} {found}; write one text, such as {key} = "{_EXAMPLES[key]}"')
-    return text
 
 
 def _whole(name: str, value: object, most: int, least: int = 0) -> int:

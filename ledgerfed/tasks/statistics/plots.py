@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from pathlib import Path
+from textwrap import fill
 from typing import IO, Any, Final, cast
 
 import numpy as np
@@ -14,6 +15,7 @@ from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_survival import AT_TIMES
 from ledgerfed.audit.results.study_text import basis_of, by_group, count_text, grid_of, marking_of
 from ledgerfed.display.fonts import fonts_for
 from ledgerfed.display.numbers import readable
@@ -21,8 +23,8 @@ from ledgerfed.display.text import without_middle
 from ledgerfed.protocol.analysis_plan import INTERCEPT, Curves, Regression
 
 _LONGEST, _LONGEST_TITLE = 42, 90
-_TIMES: Final = 6
-"""At about so many times the numbers at risk are given."""
+_TIMES: Final = 12
+"""At so many times at most the numbers at risk are given."""
 
 
 def saved(figure: Figure, path: str | Path | IO[bytes] | None) -> Figure:
@@ -39,16 +41,21 @@ def curves_figure(shown: Shown) -> Figure:
     label, style = _lettering([shown.title, *groups])
     figure = Figure(figsize=(8, 4.8 + 0.25 * len(groups)), layout="constrained")
     chart, below = figure.subplots(2, sharex=True, height_ratios=[4, 0.25 * len(groups)])
-    last = max(rows[-1]["time"] for rows in groups.values())
-    for k, rows in enumerate(groups.values()):
+    groups = {group: [row for row in rows if row["at_risk"]] or rows for group, rows in groups.items()}
+    last, at_times = max(rows[-1]["time"] for rows in groups.values()), shown.part(AT_TIMES)
+    for k, (group, rows) in enumerate(groups.items()):
         times = [0.0, *(row["time"] for row in rows)]
         survival, low, high = (
             np.array([1.0, *(row[name] for row in rows)], float) for name in ("survival", "lower", "upper")
         )
-        chart.plot(times, survival, color=f"C{k}", marker=".", markersize=4)
+        chart.plot(times, survival, color=f"C{k}", marker="." * (at_times is None), markersize=4)
         chart.fill_between(times, low, high, color=f"C{k}", alpha=0.18, linewidth=0)
-        for at in _spread(times, last):
-            below.text(times[at], k, count_text(rows[at]["at_risk"]), ha="center", va="center", color=f"C{k}")
+        counts = {start: row["at_risk"] for start, row in zip(times, rows, strict=False)}
+        if at_times is not None:
+            later = (row for row in at_times.records() if row["group"] == group and row["time"] <= last)
+            counts = {0.0: rows[0]["at_risk"]} | {row["time"]: row["at_risk"] for row in later}
+        for at in _spread([*counts], last):
+            below.text(at, k, count_text(counts[at]), ha="center", va="center", color=f"C{k}")
     for text in chart.legend(chart.lines, [*map(label, groups)], frameon=False).get_texts():
         text.set(**style)
     chart.set_title(label(shown.title, _LONGEST_TITLE), loc="left", **style)
@@ -59,7 +66,7 @@ def curves_figure(shown: Shown) -> Figure:
     _name_rows(below, [*map(label, groups)], style)
     below.tick_params(bottom=False, labelbottom=False, pad=14)
     below.spines[:].set_visible(False)
-    figure.supxlabel(f"{basis_of(shown)}\n{marking_of(shown)}", fontsize=9)
+    figure.supxlabel(f"{fill(basis_of(shown), _LONGEST_TITLE + 20)}\n{marking_of(shown)}", fontsize=9)
     return figure
 
 
@@ -82,7 +89,7 @@ def forest_figure(shown: Shown) -> Figure:
     _name_rows(chart.twinx(), texts, style)
     chart.set_xlabel(f"{ratio or 'coefficient'}, with 95 % interval. {basis_of(shown)}")
     figure.supxlabel(marking_of(shown), fontsize=9)
-    figure.suptitle(label(shown.title, _LONGEST_TITLE), **style)
+    figure.suptitle(fill(label(shown.title, 3 * _LONGEST_TITLE), _LONGEST_TITLE), **style)
     return figure
 
 
@@ -115,10 +122,10 @@ def _as_ratios(chart: Axes) -> None:
     chart.xaxis.set_minor_formatter(NullFormatter())
 
 
-def _spread(edges: list[float], last: float) -> list[int]:
-    """Return the bins, the first among them, whose starts are far enough apart for a number each."""
-    chosen = [0]
-    for at, start in enumerate(edges[:-1]):
-        if start - edges[chosen[-1]] >= last / (_TIMES + 1):
-            chosen.append(at)
+def _spread(times: list[float], last: float) -> list[float]:
+    """Return the times, 0 among them, that are far enough apart for a number each."""
+    chosen = [0.0]
+    for time in times:
+        if time - chosen[-1] >= last / _TIMES:
+            chosen.append(time)
     return chosen

@@ -11,6 +11,7 @@ import numpy as np
 
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_fits import large_pulls
+from ledgerfed.audit.results.study_methods import is_overdispersed
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
@@ -23,9 +24,10 @@ def with_pulls(shown: Shown, sites: Mapping[str, SiteAnswers], *, are_all: bool)
         return shown
     index = [one.name for one in shown.plan.analyses].index(shown.name)
     found = {name: site.pull(index, shown.table) for name, site in sites.items()}
-    pulls = {name: max(1, ceil(np.abs(pull).max())) for name, pull in found.items()}
-    total = float(np.abs(np.sum([*found.values()], axis=0)).max()) if are_all else None
-    large = (f"{note}. No other member sees this" if not are_all else note for note in large_pulls(pulls))
+    pulls = {name: max(1, ceil(np.abs(pull).max(initial=0))) for name, pull in found.items()}
+    total = float(np.abs(np.sum([*found.values()], axis=0)).max(initial=0)) if are_all else None
+    named = () if is_overdispersed(shown.table) else large_pulls(pulls)  # then every member's is large
+    large = (f"{note}. No other member sees this" if not are_all else note for note in named)
     return replace(shown, pulls=pulls, unexplained=total, notes=(*shown.notes, *large))
 
 

@@ -13,22 +13,38 @@ from typing import IO, TYPE_CHECKING, Any, Final, Self
 import numpy as np
 import pandas as pd
 
+from ledgerfed.audit.results import study_methods
 from ledgerfed.audit.results.study import Shown
-from ledgerfed.audit.results.study_csv import csv_of
+from ledgerfed.audit.results.study_csv import Tabular, csv_of
 from ledgerfed.audit.results.study_curves import LogRank
+from ledgerfed.audit.results.study_parts import FLOW, flow_of
 from ledgerfed.audit.results.study_release import released
+from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
+from ledgerfed.protocol.analysis_plan import INTERCEPT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
 
-_COUNTS: Final = ("count", "missing", "at_risk", "events", "censored")
-_NAMES: Final = ("column", "level", "group", "term")
+_COUNTS: Final = (
+    "count",
+    "missing",
+    "at_risk",
+    "events",
+    "censored",
+    "removed",
+    "remaining",
+    "rows",
+    "sites",
+    "df",
+)
+_NAMES: Final = ("column", "level", "group", "term", "step", "component")
+_LATER: Final = "a study of rules 7 has none; propose it anew"
 
 
 class Summary(str):
@@ -70,11 +86,7 @@ class StatisticsResult:
     @property
     def table(self) -> pd.DataFrame:
         """The figures with all digits, in the columns of the CSV file; NaN where there is none."""
-        header = self._shown.header
-        frame = pd.DataFrame([*self._shown.rows], columns=[*header])
-        numbers = [name for name in header if name not in _NAMES]
-        whole = [name for name in _COUNTS if name in header and frame[name].notna().all()]
-        return frame.astype(dict.fromkeys(numbers, np.float64) | dict.fromkeys(whole, np.int64))
+        return _frame(self._shown)
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -90,6 +102,13 @@ class StatisticsResult:
     def left_out(self) -> int:
         """The number of rows that were left out as incomplete; 0 if that is redacted."""
         return int(self._shown.table["left_out"] or 0)
+
+    @property
+    def flow(self) -> pd.DataFrame:
+        """The flow of patients: the rows `removed` by each filter and as incomplete, and `remaining`."""
+        if self._shown.part(FLOW) is None and not self.is_released and self._shown.analysis is not None:
+            return _frame(flow_of(self._shown.analysis, self._shown.table))
+        return self._part(FLOW, "give a subset")
 
     @property
     def is_released(self) -> bool:
@@ -137,10 +156,22 @@ class StatisticsResult:
         Path(path).write_text(text, encoding="utf-8", newline="")
         return None
 
+    def _part(self, name: str, remedy: str) -> pd.DataFrame:
+        if (part := self._shown.part(name)) is None:
+            raise NotFoundError(f"this result has no {name}; {remedy}")
+        return _frame(part)
+
     def _simulation(self) -> Simulated:
         if self._simulated is None:
             raise NotFoundError("only a simulation's result has its rounds; `ledgerfed serve` shows a node's")
         return self._simulated
+
+
+def _frame(table: Tabular) -> pd.DataFrame:
+    frame = pd.DataFrame([*table.rows], columns=[*table.header])
+    numbers = [name for name in table.header if name not in _NAMES]
+    whole = [name for name in _COUNTS if name in table.header and frame[name].notna().all()]
+    return frame.astype(dict.fromkeys(numbers, np.float64) | dict.fromkeys(whole, np.int64))
 
 
 class Description(StatisticsResult):
@@ -173,8 +204,23 @@ class SurvivalCurves(StatisticsResult):
 
     @property
     def logrank(self) -> LogRank | None:
-        """The log-rank test on binned times, with `statistic`, `df` and `pvalue`; None for one group."""
+        """The pooled log-rank test, with `statistic`, `df` and `pvalue`; None for one group."""
         return self._shown.logrank
+
+    @property
+    def stratified_logrank(self) -> LogRank | None:
+        """The test stratified by member, on exact times; None unless a member has two groups."""
+        return self._shown.stratified_logrank
+
+    @property
+    def at_times(self) -> pd.DataFrame:
+        """Those `at_risk` and `survival` with its 95 % interval, at the asked or a few round times."""
+        return self._part(AT_TIMES, _LATER)
+
+    @property
+    def medians(self) -> pd.DataFrame:
+        """Each group's `median` survival with its 95 % interval; NaN where that is not reached."""
+        return self._part(MEDIANS, _LATER)
 
     @property
     def survival_function(self) -> pd.DataFrame:
@@ -211,6 +257,31 @@ class RegressionResult(StatisticsResult):
     def pvalues(self) -> pd.Series:
         """The two-sided p-values."""
         return self._by_term("p")
+
+    @property
+    def heterogeneity(self) -> pd.DataFrame:
+        """For each asked term: Cochran's `Q`, `I2`, `tau2`, and the random-effects estimate `coef`."""
+        return self._part(study_methods.HETEROGENEITY, "name terms with heterogeneity=")
+
+    @property
+    def ph_test(self) -> pd.DataFrame:
+        """The tests of proportional hazards, for each term and for all."""
+        return self._part(study_methods.PH_TEST, "fit a Cox model with ph_test=True")
+
+    @property
+    def balance(self) -> pd.DataFrame:
+        """Each term's standardised difference of the treated, before and after weighting."""
+        return self._part(study_methods.BALANCE, "weight the rows with propensity=")
+
+    @property
+    def site_sd(self) -> float:
+        """The SD of the members' random intercepts."""
+        return float(self._part(study_methods.VARIANCES, 'use site_effects="random"')["sd"].iloc[-1])
+
+    @property
+    def dispersion(self) -> float:
+        """Pearson's chi-square over its degrees of freedom; NaN unless it is a Poisson model."""
+        return float(self._shown.table.get("dispersion", nan))
 
     @property
     def pulls(self) -> pd.Series:
@@ -265,6 +336,8 @@ class RegressionResult(StatisticsResult):
         """Return a forest plot of the effects with 95 % intervals, and write it to `path`."""
         from ledgerfed.tasks.statistics.plots import forest_figure, saved
 
+        if [*self.params.index] == [INTERCEPT]:
+            raise NotFoundError("this model has only an intercept, and so no effect to plot; add a term")
         return saved(forest_figure(self._shown), path)
 
     def _by_term(self, column: str) -> pd.Series:

@@ -9,8 +9,8 @@ import hashlib
 import io
 import json
 import zipfile
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from itertools import compress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -27,8 +27,9 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Variable
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
+from ledgerfed.tasks.statistics.expressions import evaluated
 from ledgerfed.tasks.statistics.formula import parse
-from ledgerfed.tasks.statistics.levels import number_of
+from ledgerfed.tasks.statistics.variables import Codebook
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -113,11 +114,23 @@ def rows_of(
         NotFoundError: the table lacks a column of the plan.
         InvalidValueError: a cell is outside the codebook, or the columns differ in length.
     """
+    return Rows(*values_of(cells, plan.variables, place=place, events=_events(plan), doubts=doubts))
+
+
+def values_of(
+    cells: Mapping[str, Any] | pd.DataFrame,
+    variables: Sequence[Variable],
+    *,
+    place: str,
+    events: Collection[str | None] = (),
+    doubts: Mapping[str, str] | None = None,
+) -> tuple[dict[str, Floats], tuple[str, ...]]:
+    """Return the values and the notes of `rows_of`; derived columns follow those that they use."""
     import pandas as pd
 
-    given, events = {str(name): name for name in cells}, _events(plan)
-    values, notes = dict[str, Floats](), list[str]()
-    for variable, name in zip(plan.variables, _own_names(given, plan, place), strict=True):
+    given, values, notes = {str(name): name for name in cells}, dict[str, Floats](), list[str]()
+    read = [variable for variable in variables if variable.expression is None]
+    for variable, name in zip(read, _own_names(given, [one.name for one in read], place), strict=True):
         column = SiteColumn(
             place=f"{place}, {name!r}",
             cells=pd.Series(cells[given[name]]),
@@ -131,20 +144,26 @@ def rows_of(
         notes += said
     if len(lengths := {len(column) for column in values.values()}) > 1:
         raise InvalidValueError(f"{place} has columns of {listed(sorted(lengths))} rows; give one length")
-    return Rows(values, tuple(notes))
+    for variable in variables:
+        if variable.expression is not None:
+            derived = pd.Series(_derived(variable.expression, values, {one.name: one for one in variables}))
+            about = f"{place}, {variable.name!r} = {variable.expression}"
+            column = SiteColumn(about, derived, replace(variable, is_date=False), variable.name in events)
+            values[variable.name], said = read_column(column)
+            notes += said
+    return values, tuple(notes)
 
 
-def numbers_of(values: Floats, variable: Variable) -> Floats:
-    """Return a numeric variable's numbers; if it has levels too, its `values` are their indices."""
-    if not variable.levels:
-        return values
-    numbers = np.array([*map(number_of, variable.levels), np.nan])
-    return numbers[np.nan_to_num(values, nan=-1).astype(np.intp)]
+def _derived(expression: str, values: Mapping[str, Floats], codebook: Codebook) -> NDArray[Any]:
+    """Return a derived column as a table would have it: numbers and NaN, or texts and None."""
+    found = evaluated(expression, values, codebook)
+    if not found.levels:
+        return found.numbers
+    return np.array([*found.levels, None], object)[np.nan_to_num(found.numbers, nan=-1).astype(np.intp)]
 
 
-def _own_names(names: Iterable[str], plan: AnalysisPlan, place: str) -> list[str]:
+def _own_names(names: Iterable[str], wanted: Sequence[str], place: str) -> list[str]:
     """Return the table's name of each variable; one column never stands for two."""
-    wanted = [variable.name for variable in plan.variables]
     spare = [name for name in names if name not in wanted]
     found = {name: name if name in names else find_name(spare, name) for name in wanted}
     taken = [*found.values()]
@@ -159,5 +178,6 @@ def _own_names(names: Iterable[str], plan: AnalysisPlan, place: str) -> list[str
 
 
 def _events(plan: AnalysisPlan) -> set[str | None]:
-    outcomes = (parse(fit.formula).outcome.column for fit in plan.regressions if fit.family == BINOMIAL)
+    fits = (*plan.regressions, *(fit.propensity for fit in plan.regressions if fit.propensity is not None))
+    outcomes = (parse(fit.formula).outcome.column for fit in fits if fit.family == BINOMIAL)
     return {*outcomes, *(one.event for one in plan.curves), *(fit.event for fit in plan.regressions)}

@@ -19,10 +19,12 @@ from ledgerfed.protocol.analysis_plan import (
     release_in_words,
 )
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.plan_words import methods_in_words, tests_in_words
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES_8
 
 _RULES: Final = "rules"
+_OF_ROWS: Final = ("id_col", "visit_col", "visit")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,11 +68,20 @@ def analysis_in_words(analysis: Analysis) -> str:
         what = (
             f"Kaplan-Meier curves of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
         )
-    elif analysis.event is None:
-        what = f"{analysis.family} regression {analysis.formula}"
     else:
-        what = f"Cox regression {analysis.formula} with the event {analysis.event}, stratified by member"
-    return f"{analysis.name}: {what}"
+        kind = "Cox" if analysis.event else analysis.family
+        what = f"{kind} regression {analysis.formula}" + f" with the event {analysis.event}" * bool(
+            analysis.event
+        )
+        what = ", ".join([what, *methods_in_words(analysis), *tests_in_words(analysis)])
+    return (
+        f"{analysis.name}: {what}"
+        + f"; only rows with {' and '.join(map(_bracketed, analysis.subset))}" * bool(analysis.subset)
+    )
+
+
+def _bracketed(condition: str) -> str:
+    return f"({condition})" if " or " in condition else condition
 
 
 def variable_in_words(variable: Variable) -> str:
@@ -88,15 +99,24 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     else:
         yield f"cells are not merged, so a total can stand for a single row (min_cell is {plan.min_cell})"
     yield f"a model needs {plan.rows_per_column} complete rows for each of its terms (rows_per_column)"
+    if plan.regressions and not plan.has_flags:
+        yield f"moments of the members' own figures need {plan.min_sites} members with rows (min_sites)"
+    if plan.id_col == "":
+        yield "every row counts, also where ids repeat (id_col)"
+    elif named := [f"{key} = {value}" for key in _OF_ROWS if (value := getattr(plan, key)) is not None]:
+        yield f"a patient's rows are joined, with {', '.join(named)}"
 
 
 def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     """Return a plan's analyses, columns and controls by subject."""
     words = {f"analysis {a.name}": analysis_in_words(a).removeprefix(f"{a.name}: ") for a in plan.analyses}
-    words |= {f"times of {one.name}": ", ".join(map(_number, one.edges[1:])) for one in plan.curves}
+    words |= {
+        f"times of {one.name}": ", ".join(map(_number, one.times or one.edges[1:])) for one in plan.curves
+    }
     for one in plan.variables:
         words[f"column {one.name}"] = "; ".join([*_values(one), *["skewed"] * one.skewed])
     controls = {"min_cell": plan.min_cell, "round_to": plan.round_to, "rows_per_column": plan.rows_per_column}
+    controls |= {key: getattr(plan, key) for key in sorted(plan.chosen() - {"round_to"})}
     return words | {key: str(value) for key, value in controls.items() if value is not None}
 
 
@@ -111,7 +131,13 @@ def _grouped(by: str | None) -> str:
 
 
 def _values(variable: Variable) -> Iterator[str]:
-    if variable.low is not None and variable.high is not None:
+    if variable.expression is not None:
+        yield f"derived as {variable.expression}"
+    if variable.visit is not None:
+        yield f"at the visit {variable.visit}"
+    if variable.is_date:
+        yield "a date"
+    elif variable.low is not None and variable.high is not None:
         yield f"{_number(variable.low)} to {_number(variable.high)}"
     if variable.levels:
         yield ", ".join(variable.levels)

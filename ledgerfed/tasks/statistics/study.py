@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from difflib import get_close_matches
 from itertools import count
 from pathlib import Path
 from typing import Any, Final, cast
@@ -21,9 +20,9 @@ import numpy as np
 
 from ledgerfed.audit.results.study import shown_tables, with_neighbours
 from ledgerfed.data.series.arrays import Integers
-from ledgerfed.data.tables.frame_columns import opened, require_columns
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.files import write_whole
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.membership.sum_plan import sum_configuration
 from ledgerfed.node.runtime.summing import usual_size
@@ -35,18 +34,21 @@ from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.simulation.workspace import require_empty, workspace_of
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.options import simulates
-from ledgerfed.protocol.analysis_plan import GAUSSIAN, ROUND_TO, AnalysisPlan
+from ledgerfed.protocol.analysis_plan import GAUSSIAN, AnalysisPlan
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize
 from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
-from ledgerfed.tasks.statistics.options import GROUPS
+from ledgerfed.tasks.statistics.codebook import is_missing
+from ledgerfed.tasks.statistics.derived_columns import as_entry
+from ledgerfed.tasks.statistics.options import GROUPS, Controls
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
-from ledgerfed.tasks.statistics.plan_file import CONTROLS
-from ledgerfed.tasks.statistics.planning import make_plan
+from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
+from ledgerfed.tasks.statistics.planning import filters_of
+from ledgerfed.tasks.statistics.pooled_plan import PooledPlan, expressions_of, pooled_plan, require_columns_of
+from ledgerfed.tasks.statistics.pooled_table import PooledTable, open_pooled
 from ledgerfed.tasks.statistics.pulls import with_pulls
 from ledgerfed.tasks.statistics.results import (
     Description,
@@ -56,11 +58,15 @@ from ledgerfed.tasks.statistics.results import (
     SurvivalCurves,
     result_of,
 )
-from ledgerfed.tasks.statistics.rows import Rows, rows_of
+from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.settings import StatisticsSettings
 
 OPEN: Final = "open"
-_NAMED: Final = 12
+_Texts = str | Sequence[str]
+_SIMULATED: Final = """\
+# The plan of a simulation. Ranges and levels that it took from the simulated rows show their extremes, and
+# may not hold those of every site. Check them against the study's protocol before you propose it.
+"""
 
 
 @simulates(*GROUPS)
@@ -69,7 +75,7 @@ def simulate_statistics(
     member_col: str = "member",
     *,
     privacy: str = SECURE_SUM,
-    columns: Mapping[str, Mapping[str, Any]] | None = None,
+    columns: Mapping[str, Mapping[str, Any] | str] | None = None,
     workspace: str | Path | None = None,
     on_progress: Callable[[str], None] | None = None,
     **chosen: Any,
@@ -77,10 +83,10 @@ def simulate_statistics(
     """Return a study among the members that `member_col` names, whose analyses equal the pooled ones.
 
     Args:
-        df: a pandas, polars or pyarrow frame with a row for each patient or machine.
+        df: a pandas, polars or pyarrow frame, or the path of a table. The rows of a patient are joined.
         privacy: "secure-sum" opens only the totals; with "open", every member's own figures are public.
         columns: the codebook, such as {"age": {"range": [18, 110]}, "arm": {"levels": ["a", "b"]}}. What
-            it leaves out is derived from the frame.
+            it leaves out is taken from the frame. A text derives a column, as in {"old": "age >= 70"}.
         workspace: a new directory. Each analysis then runs among nodes on a chain, with the cryptography, in
             a folder of its own there, for `ledgerfed results`, `serve` and `audit`.
         on_progress: is told each round of an analysis; by default a terminal shows them.
@@ -97,9 +103,9 @@ def simulate_statistics(
         raise InvalidValueError(
             f"columns is a codebook such as {{'age': {{'range': [18, 110]}}}}, got {columns!r:.80}"
         )
-    table = opened(df)
-    require_columns(table, member_col=member_col)
-    _require_known(table, columns or {})
+    table = open_pooled(df, member_col=member_col, id_col=chosen["id_col"], visit_col=chosen["visit_col"])
+    derived = expressions_of({name: as_entry(entry) for name, entry in (columns or {}).items()})
+    require_columns_of(table, (columns or {}).keys() - derived.keys())
     home = workspace_of(workspace)
     if home is not None:
         require_empty(home)
@@ -107,7 +113,7 @@ def simulate_statistics(
         privacy=privacy,
         **chosen | {"round_to": chosen["round_to"] or 0},
         _table=table,
-        _members=_members_of(table[member_col], MOST_MEMBERS if home is None else MOST_FOUNDERS),
+        _members=_members_of(table.members, MOST_MEMBERS if home is None else MOST_FOUNDERS),
         _columns=dict(columns or {}),
         _directory=home,
         _on_progress=on_progress,
@@ -115,69 +121,183 @@ def simulate_statistics(
 
 
 @dataclass(frozen=True, eq=False, repr=False, kw_only=True)
-class Study:
+class Study(Controls):
     """Members with their rows, ready for analyses; made by `simulate_statistics`.
 
     Every analysis raises InvalidValueError for a mistake in its arguments or columns, and FitError if the
-    rows give no result, as with separation or too few events.
+    rows give no result, as with separation or too few events. Each takes `subset`, a condition such as
+    "age >= 18" or a list of them, and the `name` that it has in `write_plan`.
     """
 
     privacy: str
-    min_cell: int
-    rows_per_column: int
-    round_to: int = ROUND_TO
-    _table: nw.DataFrame[Any]
+    _table: PooledTable
     _members: Mapping[str, Integers]
-    _columns: Mapping[str, Mapping[str, Any]]
+    _columns: Mapping[str, Any]
     _directory: Path | None
     _on_progress: Callable[[str], None] | None
     _rows_used: dict[str, int] = field(default_factory=dict)
+    _analyses: dict[str, Mapping[str, Any]] = field(default_factory=dict)
 
     def __repr__(self) -> str:
-        return f"<study of {len(self._members)} members: {len(self._table)} rows, {self.privacy}>"
+        rows = sum(map(len, self._members.values()))
+        return f"<study of {len(self._members)} members: {rows} rows, {self.privacy}>"
 
     @property
     def members(self) -> tuple[str, ...]:
         """The members' names."""
         return tuple(self._members)
 
-    def describe(self, columns: str | Iterable[str], by: str | None = None) -> Description:
-        """Return Table 1 of the columns, for each level of `by` and for all rows."""
+    def describe(
+        self,
+        columns: str | Iterable[str],
+        by: str | None = None,
+        *,
+        categorical: _Texts | None = None,
+        subset: _Texts | None = None,
+        name: str | None = None,
+    ) -> Description:
+        """Return Table 1 for each level of `by` and for all; `categorical` numbers are counted."""
         is_one = isinstance(columns, str) or not isinstance(columns, Iterable)
-        names = [columns] if is_one else [*columns]
-        return cast("Description", self._run("describe", columns=names, **_given(by=by)))
+        keys = {"columns": [columns] if is_one else [*columns], "by": by, "categorical": categorical}
+        return cast("Description", self._run("describe", name, **keys, subset=subset))
 
     def kaplan_meier(
-        self, time: str, event: str, by: str | None = None, times: Iterable[float] | None = None
+        self,
+        time: str,
+        event: str,
+        by: str | None = None,
+        times: Iterable[float] | None = None,
+        *,
+        subset: _Texts | None = None,
+        name: str | None = None,
     ) -> SurvivalCurves:
-        """Return the survival curve of each level of `by`, on bins that end at `times` or at default ones."""
-        ends = [*times] if isinstance(times, Iterator) else times
-        found = self._run("kaplan_meier", time=time, event=event, **_given(by=by, times=ends))
+        """Return the survival curve of each level of `by`, estimates at the `times`, medians and tests."""
+        asked = [*times] if isinstance(times, Iterator) else times
+        found = self._run("kaplan_meier", name, time=time, event=event, by=by, times=asked, subset=subset)
         return cast("SurvivalCurves", found)
 
-    def glm(self, formula: str, family: str = GAUSSIAN) -> RegressionResult:
-        """Return a linear ("gaussian"), logistic ("binomial") or "poisson" regression."""
-        return cast("RegressionResult", self._run("glm", formula=formula, family=family))
+    def glm(
+        self,
+        formula: str,
+        family: str = GAUSSIAN,
+        *,
+        site_effects: str | None = None,
+        heterogeneity: _Texts | bool | None = None,
+        offset: str | None = None,
+        exposure: str | None = None,
+        freq_weights: str | None = None,
+        var_weights: str | None = None,
+        propensity: str | None = None,
+        estimand: str | None = None,
+        cov_type: str | None = None,
+        subset: _Texts | None = None,
+        name: str | None = None,
+    ) -> RegressionResult:
+        """Return a linear ("gaussian"), logistic ("binomial") or "poisson" regression.
 
-    def cox(self, formula: str, event: str) -> RegressionResult:
-        """Return a Cox model of the time before the `~`, stratified by member, with Efron's ties."""
-        return cast("RegressionResult", self._run("cox", formula=formula, event=event))
+        Args:
+            site_effects: "fixed" gives each member a hidden intercept, and "random" a normal one.
+            heterogeneity: the terms or columns whose effects are compared between members; True for all.
+            offset: a column, or a transform such as "np.log(years)"; `exposure` is a column under np.log.
+            freq_weights: the column that says for how many rows each stands; `var_weights` are precisions.
+            propensity: a logistic formula for a treatment, whose inverse probabilities weight the rows.
+            estimand: "ATE" weights both groups to all rows, and "ATT" the controls to the treated.
+            cov_type: "nonrobust"; robust by row, "HC0" (the default with a propensity) or "HC1"; or by site,
+                "cluster".
+        """
+        keys = {
+            "offset": offset,
+            "exposure": exposure,
+            "freq_weights": freq_weights,
+            "var_weights": var_weights,
+        }
+        keys |= {
+            "site_effects": site_effects,
+            "propensity": propensity,
+            "estimand": estimand,
+            "cov_type": cov_type,
+        }
+        found = self._run(
+            "glm", name, formula=formula, family=family, **keys, heterogeneity=heterogeneity, subset=subset
+        )
+        return cast("RegressionResult", found)
 
-    def _run(self, kind: str, **keys: Any) -> StatisticsResult:
-        analysis = {"name": kind, "kind": kind, **keys}
-        uses = uses_in(analysis)
-        _require_known(self._table, uses)
-        read = {name: column_of(self._table[name]) for name in uses}
-        derived = {name: entry_of(read[name], uses[name]) for name in uses if name not in self._columns}
-        if keys.get("time") in derived and "times" in keys:
-            derived[keys["time"]] = reaching(derived[keys["time"]], keys["times"])
-        codebook = {name: derived[name] if name in derived else self._columns[name] for name in uses}
-        plan = make_plan([analysis], codebook, **{key: getattr(self, key) for key in CONTROLS})
-        rows = rows_of({name: column.cells for name, column in read.items()}, plan, place="the table")
+    def cox(
+        self,
+        formula: str,
+        event: str,
+        *,
+        baseline: str | None = None,
+        strata: _Texts | None = None,
+        entry: str | None = None,
+        ph_test: str | bool | None = None,
+        site_effects: str | None = None,
+        heterogeneity: _Texts | bool | None = None,
+        offset: str | None = None,
+        weights_col: str | None = None,
+        propensity: str | None = None,
+        estimand: str | None = None,
+        cov_type: str | None = None,
+        subset: _Texts | None = None,
+        name: str | None = None,
+    ) -> RegressionResult:
+        """Return a Cox model of the time before the `~`, with Efron's ties; other arguments are as in `glm`.
+
+        Args:
+            baseline: "member" stratifies by member, as does site_effects="fixed". With "common", all share
+                one baseline hazard, so that a term may be constant within a member.
+            strata: further columns whose levels have baselines of their own.
+            entry: the column of the times from which rows are at risk.
+            ph_test: tests proportional hazards against time, "km" (or True) or "identity" as in R's cox.zph.
+            weights_col: the column of case weights.
+        """
+        keys = {"baseline": baseline, "strata": strata, "entry": entry, "ph_test": ph_test, "offset": offset}
+        keys |= {"site_effects": site_effects, "heterogeneity": heterogeneity, "weights_col": weights_col}
+        keys |= {"propensity": propensity, "estimand": estimand, "cov_type": cov_type, "subset": subset}
+        return cast("RegressionResult", self._run("cox", name, formula=formula, event=event, **keys))
+
+    def write_plan(self, path: str | Path) -> Path:
+        """Write the analyses that gave a result, with their codebook, for `study propose --option plan=FILE`.
+
+        Of analyses with one name, the last counts.
+        Raises:
+            InvalidValueError: there is none, or more than a plan holds.
+        """
+        if not self._analyses:
+            raise InvalidValueError("this study has no result yet; run the analyses that the plan is to have")
+        written = self._planned([*self._analyses.values()]).written
+        write_whole(Path(path), (_SIMULATED + written.text()).encode())
+        return Path(path)
+
+    def _planned(self, analyses: Sequence[Mapping[str, Any]]) -> PooledPlan:
+        controls = {key: getattr(self, key) for key in CONTROLS}
+        return pooled_plan(self._table, WrittenPlan(columns=self._columns, analysis=analyses, **controls))
+
+    def _run(self, kind: str, name: str | None, /, **keys: Any) -> StatisticsResult:
+        analysis = {"name": kind if name is None else name, "kind": kind, **_given(keys)}
+        pooled = self._planned([analysis])
+        if absent := [*pooled.absent_levels()]:
+            analysis["subset"] = [*filters_of((), analysis), *absent]
+            pooled = self._planned([analysis])
+        result = self._result(pooled, self._workspace(kind))
+        if name is None:
+            names = (kind if k == 1 else f"{kind}-{k}" for k in count(1))
+            name = next(
+                one
+                for one in names
+                if self._analyses.get(one, analysis | {"name": one}) == analysis | {"name": one}
+            )
+        self._analyses[name] = analysis | {"name": name}
+        if isinstance(result, RegressionResult) and not result.converged:
+            warn(["the fit has not fully converged; its `notes` say more"])
+        return result
+
+    def _result(self, pooled: PooledPlan, workspace: Path | None) -> StatisticsResult:
+        plan, rows = pooled.plan, pooled.rows
         sites = {name: rows[own] for name, own in self._members.items()}
         secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
         answers = {name: SiteAnswers(plan, own, secrets[name]) for name, own in sites.items()}
-        run, workspace = self._run_of(plan, sites, answers), self._workspace(kind)
+        run = self._run_of(plan, sites, answers)
         with progress_bar(None, self._on_progress) as tell:
             played = play_task(
                 run,
@@ -193,13 +313,10 @@ class Study:
         if shown.rows and shown.rows_used is not None:
             self._rows_used[shown.title] = shown.rows_used
         of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
-        notes = (*rows.notes, *shown.notes, *of_levels, *_note_on(derived), *caveats(run.config))
+        notes = (*rows.notes, *shown.notes, *of_levels, *_note_on(pooled.guessed), *caveats(run.config))
         shown = replace(shown, notes=notes)
         simulated = Simulated(self.members, played.decided)
-        result = result_of(shown, codebook=codebook, workspace=workspace, simulated=simulated)
-        if isinstance(result, RegressionResult) and not result.converged:
-            warn(["the fit has not fully converged; its `notes` say more"])
-        return result
+        return result_of(shown, codebook=pooled.written.columns, workspace=workspace, simulated=simulated)
 
     def _run_of(
         self, plan: AnalysisPlan, sites: Mapping[str, Rows], answers: Mapping[str, SiteAnswers]
@@ -228,19 +345,13 @@ class Study:
             raise FitError(f"a sum failed: {why}")
 
 
-def _given(**keys: Any) -> dict[str, Any]:
-    return {key: value for key, value in keys.items() if value is not None}
-
-
-def _require_known(table: nw.DataFrame[Any], names: Iterable[str]) -> None:
-    known: Sequence[str] = table.columns
-    for name in names:
-        if name not in known:
-            folded = {column.casefold(): column for column in known}
-            close = get_close_matches(str(name).casefold(), folded, n=1)
-            listed = ", ".join(known[:_NAMED]) + ", …" * (len(known) > _NAMED)
-            remedy = f"did you mean {folded[close[0]]!r}?" if close else f"choose among {listed}"
-            raise InvalidValueError(f"the table has no column {name!r:.80}; {remedy}")
+def _given(keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments that are given, as a plan's file has them."""
+    return {
+        key: value.tolist() if hasattr(value, "tolist") else [*value] if isinstance(value, range) else value
+        for key, value in keys.items()
+        if value is not None
+    }
 
 
 def _members_of(column: nw.Series[Any], most: int) -> dict[str, Integers]:
@@ -267,7 +378,7 @@ def _members_of(column: nw.Series[Any], most: int) -> dict[str, Integers]:
     return dict(zip(names.tolist(), positions, strict=True))
 
 
-def _note_on(derived: Mapping[str, Any]) -> list[str]:
+def _note_on(derived: Sequence[str]) -> list[str]:
     if not derived:
         return []
     return [

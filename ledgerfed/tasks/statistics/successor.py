@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from decimal import Decimal
 from typing import Any
 
-from ledgerfed.protocol.analysis_plan import ROUND_TO, Analysis, AnalysisPlan, Curves, Describe, Variable
+from ledgerfed.protocol.analysis_plan import ROUND_TO, Analysis, AnalysisPlan, Curves
+from ledgerfed.tasks.statistics.entries import written_analysis, written_column
 from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
-from ledgerfed.tasks.statistics.variables import written
+from ledgerfed.tasks.statistics.planned_fits import default_edges
 
 
 def as_written(plan: AnalysisPlan) -> WrittenPlan:
@@ -17,8 +17,12 @@ def as_written(plan: AnalysisPlan) -> WrittenPlan:
         min_cell=plan.min_cell,
         round_to=plan.round_to or ROUND_TO,
         rows_per_column=plan.rows_per_column,
-        columns={variable.name: _column(variable) for variable in plan.variables},
-        analysis=[*map(_analysis, plan.analyses)],
+        min_sites=plan.min_sites,
+        id_col=plan.id_col,
+        visit_col=plan.visit_col,
+        visit=plan.visit,
+        columns={variable.name: written_column(variable) for variable in plan.variables},
+        analysis=[written_analysis(one) | _times(plan, one) for one in plan.analyses],
     )
 
 
@@ -40,26 +44,10 @@ def with_changes(earlier: WrittenPlan, document: dict[str, Any]) -> WrittenPlan:
     return replace(earlier, columns=columns, analysis=[*analyses.values(), *added], **controls)
 
 
-def _column(variable: Variable) -> dict[str, Any]:
-    ends = [_number(end) for end in (variable.low, variable.high) if end is not None]
-    entry = {"range": ends, "levels": [*variable.levels], "skewed": variable.skewed}
-    return {key: value for key, value in entry.items() if value}
-
-
-def _analysis(analysis: Analysis) -> dict[str, Any]:
-    keys: dict[str, Any]
-    if isinstance(analysis, Describe):
-        keys = {"columns": [*analysis.columns], "by": analysis.by}
-    elif isinstance(analysis, Curves):
-        times = [*map(_number, analysis.edges[1:])]
-        keys = {"time": analysis.time, "event": analysis.event, "by": analysis.by, "times": times}
-    elif analysis.has_intercept:
-        keys = {"formula": analysis.formula, "family": analysis.family}
-    else:
-        keys = {"formula": analysis.formula, "event": analysis.event}
-    return {"name": analysis.name, "kind": analysis.kind} | {k: v for k, v in keys.items() if v is not None}
-
-
-def _number(millionths: int) -> int | float:
-    exact = Decimal(written(millionths))
-    return int(exact) if exact == exact.to_integral_value() else float(exact)
+def _times(plan: AnalysisPlan, analysis: Analysis) -> dict[str, Any]:
+    """Return the times that were asked of curves with flags, which had no other edges."""
+    if not plan.has_flags or not isinstance(analysis, Curves):
+        return {}
+    if {*analysis.edges[1:-1]} == {*default_edges(analysis.edges[-1])} - {0}:
+        return {}
+    return {"times": written_analysis(replace(analysis, times=analysis.edges[1:]))["times"]}

@@ -19,19 +19,10 @@ from ledgerfed.protocol.analysis_plan import LARGEST, MILLION, Variable
 from ledgerfed.tasks.statistics.levels import no_and_yes, number_of
 
 Codebook = Mapping[str, Variable]
-_KEYS: Final = ("range", "levels", "skewed")
+_KEYS: Final = ("range", "levels", "skewed", "date", "expression", "visit")
+_DATES: Final = (-25_567, 84_006)
+"""The years 1900 to 2199, in days since 1970."""
 _ENTRIES: Final = '{range = [LOW, HIGH]} or {levels = ["FIRST", "SECOND"]}'
-
-
-def codebook_of(columns: object) -> dict[str, Variable]:
-    """Return the variable of each entry; a range is rounded outwards to millionths.
-
-    Raises:
-        InvalidValueError: an entry is malformed.
-    """
-    if not isinstance(columns, Mapping) or not all(isinstance(name, str) and name for name in columns):
-        raise InvalidValueError(f"columns gives each column's name {_ENTRIES}; got {columns!r:.80}")
-    return {name: _variable(name, entry) for name, entry in columns.items()}
 
 
 def find(codebook: Codebook, name: str) -> Variable:
@@ -138,6 +129,15 @@ def items_of(given: object, what: str, example: str) -> list[Any]:
     return items
 
 
+def texts_of(given: object, what: str, example: str) -> tuple[str, ...]:
+    """Return one text or a list of them as a tuple; InvalidValueError: `what` is neither."""
+    texts = [given] if isinstance(given, str) else items_of(given, what, example)
+    for text in texts:
+        if not isinstance(text, str):
+            raise InvalidValueError(f"{what} lists names in quotes, as in {example}; got {text!r:.80}")
+    return tuple(texts)
+
+
 def require_known(keys: Iterable[object], known: Collection[str], what: str) -> None:
     """Raise InvalidValueError if `what` has a key that is not known."""
     for key in keys:
@@ -149,7 +149,10 @@ def _key(name: str) -> str:
     return visible(toml_key(name))
 
 
-def _variable(name: str, entry: object) -> Variable:
+def variable_of(name: str, entry: object) -> Variable:
+    """Return the variable of an entry, its range rounded outwards; InvalidValueError: it is malformed."""
+    if isinstance(entry, Mapping) and entry.get("date") is True:
+        entry = {"range": _DATES, **entry}
     if not isinstance(entry, Mapping) or not entry.keys() & {"range", "levels"}:
         raise InvalidValueError(f"the column {name!r} takes {_ENTRIES}, got {entry!r:.80}")
     require_known(entry, _KEYS, f"the column {name!r}")
@@ -160,7 +163,14 @@ def _variable(name: str, entry: object) -> Variable:
         raise InvalidValueError(
             f"the column {name!r} has skewed = {skewed!r:.80}; write true beside a range, or leave it out"
         )
-    variable = Variable(name, low, high, levels, skewed)
+    visit = label(entry["visit"]) if "visit" in entry else None
+    if entry.get("date", False) not in (True, False) or (visit is not None and "expression" in entry):
+        raise InvalidValueError(
+            f"the column {name!r} has {entry!r:.80}; date is true or false, and a derived column has no visit"
+        )
+    variable = Variable(
+        name, low, high, levels, skewed, entry.get("expression"), entry.get("date") is True, visit
+    )
     require_consistent(variable)
     return variable
 

@@ -2,23 +2,36 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from typing import Final
 
+from ledgerfed.consensus.totals.statistics.closing import Sample, closing_sizes
 from ledgerfed.consensus.totals.statistics.curves import curve_steps
 from ledgerfed.consensus.totals.statistics.describe import describe_steps
-from ledgerfed.consensus.totals.statistics.figures import RUNNING, Table
-from ledgerfed.consensus.totals.statistics.fits import fit_steps
+from ledgerfed.consensus.totals.statistics.figures import INCONSISTENT, RUNNING, Table, table_of
+from ledgerfed.consensus.totals.statistics.fits import first_quantities, fit_steps
+from ledgerfed.consensus.totals.statistics.life_tables import (
+    BASELINE_BINS,
+    MOST_PARTS,
+    SPLITS,
+    Counting,
+)
+from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
+from ledgerfed.consensus.totals.statistics.survival import survival_steps
 from ledgerfed.consensus.totals.steps import Reply, Steps, salt_ask
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe
-from ledgerfed.protocol.totals import MAX_BLOCKS, MAX_NUMBERS, Ask, Quantity
+from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Regression
+from ledgerfed.protocol.fit_methods import COMMON, RANDOM
+from ledgerfed.protocol.totals import COUNT, MAX_BLOCKS, MAX_NUMBERS, REAL, Ask, Quantity
 
 _PLENTY: Final = 1 << 40
+_SPARE: Final = 16
+"""So many numbers and bounds cover the filters, and what a narrower ask has beyond the widest."""
 
 
 def steps_of(plan: AnalysisPlan) -> list[Steps]:
     """Return a new generator for each analysis, in the plan's order."""
-    return [_steps(plan, analysis, index) for index, analysis in enumerate(plan.analyses)]
+    return [_filtered(plan, analysis, index) for index, analysis in enumerate(plan.analyses)]
 
 
 def running_tables(plan: AnalysisPlan) -> list[Table]:
@@ -42,22 +55,57 @@ def require_within_limits(plan: AnalysisPlan) -> None:
             )
 
 
+def _filtered(plan: AnalysisPlan, analysis: Analysis, index: int) -> Steps:
+    """Ask first how many rows each filter removes, if there is one."""
+    if not analysis.subset:
+        return (yield from _steps(plan, analysis, index))
+    (removed,) = (yield Ask(index, "filters", (Quantity(COUNT, len(analysis.subset)),))).values
+    if min(removed) < 0:
+        return table_of(analysis, INCONSISTENT)
+    return (yield from _steps(plan, analysis, index)) | {"removed": [*removed]}
+
+
 def _steps(plan: AnalysisPlan, analysis: Analysis, index: int) -> Steps:
     if isinstance(analysis, Describe):
         return describe_steps(plan, analysis, index)
     if isinstance(analysis, Curves):
-        return curve_steps(plan, analysis, index)
+        return (curve_steps if plan.has_flags else survival_steps)(plan, analysis, index)
     return fit_steps(plan, analysis, index)
 
 
 def _widest_sums(plan: AnalysisPlan) -> list[list[Quantity]]:
-    """Return the sums with the most numbers: the first, or with flags the first two if no cell is merged."""
-    analyses = steps_of(plan)
+    """Return sums that none exceeds: each analysis's widest ask, or with flags the first two sums."""
+    analyses = [_steps(plan, analysis, index) for index, analysis in enumerate(plan.analyses)]
     first = [*map(next, analyses)]
     if not plan.has_flags:
-        return [[quantity for ask in (*first, salt_ask(len(first))) for quantity in ask.quantities]]
+        widest = (
+            max([ask.quantities, *_later(plan, analysis)], key=lambda own: sum(one.integers for one in own))
+            for ask, analysis in zip(first, plan.analyses, strict=True)
+        )
+        spare = [Quantity(COUNT, 1)] * (_SPARE * len(first))
+        return [[*(one for own in widest for one in own), *spare, *salt_ask(len(first)).quantities]]
     second = [steps.send(_plenty(ask)) for steps, ask in zip(analyses, first, strict=True)]
     return [[quantity for ask in asks for quantity in ask.quantities] for asks in (first, second)]
+
+
+def _later(plan: AnalysisPlan, analysis: Analysis) -> Iterator[Sequence[Quantity]]:
+    """Yield the quantities of the asks that can be wider than an analysis's first."""
+    if isinstance(analysis, Curves):
+        yield Counting(0, plan.groups(analysis.by)).ask("split", [(0, 1)] * MOST_PARTS).quantities
+    if not isinstance(analysis, Regression):
+        return
+    methods, groups = analysis.methods, plan.baselines(analysis)
+    nuisance = max(BASELINE_BINS * (1 + analysis.is_weighted), 4 * groups) * (methods.baseline == COMMON)
+    if methods.needs_life_table:
+        cells = max(MOST_PARTS, len(analysis.edges))
+        yield Counting(0, groups, methods.entry is not None).ask("split", [(0, 1)] * cells).quantities
+    if nuisance and analysis.is_weighted:
+        yield [Quantity(REAL, 4 * groups * (len(analysis.edges) + SPLITS * MOST_PARTS))]
+    yield first_quantities(analysis, nuisance)
+    if methods.site_effects == RANDOM:
+        yield mixed_quantities(analysis)
+    sample = Sample(0, _PLENTY, [_PLENTY] * len(methods.heterogeneity), plan.min_sites)
+    yield [Quantity(REAL, size) for size in closing_sizes(analysis, sample, nuisance).values() if size]
 
 
 def _plenty(ask: Ask) -> Reply:

@@ -1,9 +1,9 @@
-"""Kaplan-Meier curves and the log-rank test, from one sum of a life table.
+"""Kaplan-Meier curves and the log-rank test of a plan with flags; `survival` has those of later plans.
 
 Rules:
-- all groups have the plan's bins. A plan with flags first merges them, for each group by itself (`cells`).
-  Its log-rank test uses the common bins, which each group's refine, and a group's rows `beyond` its last bin
-  leave the test. Its last bins run to the end if the plan also counts the events elsewhere;
+- the plan's bins are first merged, for each group by itself (`cells`). The log-rank test uses the common
+  bins, which each group's refine, and a group's rows `beyond` its last bin leave the test. The last bins run
+  to the end if the plan also counts the events elsewhere;
 - a row that is censored in the first half of a bin is not at risk of that bin's events; any other is;
 - a curve ends before the first bin in which the order of events and censoring could move it by more than
   1/32, or in which nobody is at risk;
@@ -64,19 +64,16 @@ class _Compared:
 
 
 def curve_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
-    """Ask for `life`, after `windows` if the plan has flags, and return the table."""
+    """Ask for `windows` and `life`, and return the table."""
     groups, bins = plan.groups(analysis.by), len(analysis.edges) - 1
-    common = tuple(range(bins + 1))
-    found = [common] * groups
-    if plan.has_flags:
-        candidates = windows(bins)
-        reply = yield Ask(index, "windows", (Quantity(FLAG, groups * len(candidates), plan.min_cell),))
-        passing = [[*compress(candidates, flags)] for flags in pieces(reply.values[0], len(candidates))]
-        if not all(passing):
-            return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, passing.index([])))
-        has_twin = any(other.event == analysis.event for other in plan.curves if other.name != analysis.name)
-        common = common_cuts(passing, bins, to_the_end=has_twin or _is_counted_elsewhere(plan, analysis))
-        found = [common if has_twin else own_cuts(own, common) for own in passing]
+    candidates = windows(bins)
+    reply = yield Ask(index, "windows", (Quantity(FLAG, groups * len(candidates), plan.min_cell),))
+    passing = [[*compress(candidates, flags)] for flags in pieces(reply.values[0], len(candidates))]
+    if not all(passing):
+        return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, passing.index([])))
+    has_twin = any(other.event == analysis.event for other in plan.curves if other.name != analysis.name)
+    common = common_cuts(passing, bins, to_the_end=has_twin or _is_counted_elsewhere(plan, analysis))
+    found = [common if has_twin else own_cuts(own, common) for own in passing]
 
     sizes = [FATES * (len(own) - 1) for own in found]
     shared = [common.index(own[-1]) for own in found]

@@ -1,9 +1,10 @@
-"""Table 1 in one sum: the count of each level and bin, and the moments of each numeric column.
+"""Table 1: the count of each level and bin, and the moments of each numeric column.
 
 Rules:
 - a plan with flags first asks which cells may be opened, and merges the others. It withholds a numeric column
   with fewer than two cells;
-- means and variances are exact fractions of the totals; quartiles are interpolated within their cells;
+- means and variances are exact fractions of the totals; quartiles are interpolated within their cells,
+  unless they are those of a score (`exact_quartiles`);
 - each list of a table has an entry for each group, and then one for all.
 """
 
@@ -11,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, islice
+from math import isqrt
 from typing import Final
 
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
@@ -21,6 +23,7 @@ from ledgerfed.consensus.totals.statistics.cells import (
     passing_in_all,
     windows,
 )
+from ledgerfed.consensus.totals.statistics.exact_quartiles import GRIDS, Score, exact_quartiles
 from ledgerfed.consensus.totals.statistics.figures import (
     DONE,
     INCONSISTENT,
@@ -40,7 +43,7 @@ _WINDOWS: Final = windows(HISTOGRAM_BINS)
 def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
     """Ask for `counts`, after `cells` if the plan has flags, and return the table."""
     groups = plan.groups(analysis.by)
-    variables = [plan.variable(name) for name in analysis.columns]
+    variables = plan.described(analysis)
     merged = [(one, tuple(range(HISTOGRAM_BINS if one.is_numeric else len(one.levels)))) for one in variables]
     if plan.has_flags:
         candidates = [1, *(len(_WINDOWS if one.is_numeric else one.levels) for one in variables)]
@@ -54,14 +57,22 @@ def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
 
     asked = [quantity for one, cell_of in merged for quantity in _quantities(one, cell_of, groups)]
     numbers = [str(number) for _, cell_of in merged for number in (len({*cell_of}), *cell_of)]
+    numeric = [] if plan.has_flags else [place for place, one in enumerate(variables) if one.is_numeric]
+    asked += [Quantity(COUNT, size, isqrt(size) + 1) for size in [len(GRIDS) * len(numeric)] if size]
     reply = yield Ask(index, "counts", (Quantity(COUNT, groups + 1), *asked), tuple(numbers))
     *sizes, left_out = reply.values[0]
     totals = iter(reply.values[1:])
     columns = [_column(one, cell_of, totals, sizes) for one, cell_of in merged]
     if min(*sizes, left_out) < 0 or None in columns:
         return table_of(analysis, INCONSISTENT)
+    shown = [*filter(None, columns)]
+    off_grids = zip(numeric, pieces(next(totals, ()), len(GRIDS)), strict=True)
+    scores = (Score.of(place, variables[place], shown[place]["counts"], off) for place, off in off_grids)
+    if (exact := (yield from exact_quartiles([*filter(None, scores)], index, groups))) is None:
+        return table_of(analysis, INCONSISTENT)
+    shown = [column | exact.get(place, {}) for place, column in enumerate(shown)]
     table = table_of(analysis, DONE, rows=sum(sizes), left_out=left_out)
-    return table | {"groups": _and_all(sizes), "columns": columns}
+    return table | {"groups": _and_all(sizes), "columns": shown}
 
 
 def _cell_of(variable: Variable, flags: Sequence[int], groups: int) -> tuple[int, ...]:

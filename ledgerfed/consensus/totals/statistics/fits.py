@@ -1,200 +1,270 @@
-"""A regression from its first sum to its table: linear, logistic, Poisson, or Cox stratified by member.
+"""A regression from its first sum to its table: linear, logistic, Poisson or Cox.
 
-Rules:
-- the first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard has none, or
-  if the complete rows are too few for the terms;
-- a linear model is solved from the sum of products; the others start there, or at 0, and climb (`newton`);
-- members work in units that scale each range to [-1, 1]; the table is in the user's units. Its `influence`
-  lets each member compute its own pull;
-- a plan with flags spends a sum on flags before the first matrix, and one on the members' pulls at the end.
+1. A propensity model is fitted first, like any other; members weight their rows by it.
+2. A Cox model with a common baseline, or with a test on Kaplan-Meier times, opens a life table. A common
+   baseline of weighted rows also needs its weighted events and exposures.
+3. The first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard has none, or
+   if the complete rows or the members are too few.
+4. It is solved, or climbs to the maximum (`starts`, `newton`).
+5. The sums at the estimate follow (`closing`). The table's `influence` lets each member compute its own pull.
+
+Members work in units that scale each range to [-1, 1], and each weight to at most 1; the table is in the
+user's units. A plan with flags spends a sum on flags before the first matrix, and one on the pulls at the
+end.
 """
 
 from __future__ import annotations
 
 from collections.abc import Generator
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from math import isqrt
+from typing import Final
 
-from ledgerfed.consensus.aggregation.logarithm import LOG_PLACES, natural_log
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
+from ledgerfed.consensus.totals.statistics.closing import Closing, Sample
 from ledgerfed.consensus.totals.statistics.figures import (
-    COLLINEAR,
-    DONE,
     INCONSISTENT,
-    NO_CONVERGENCE,
     TOO_FEW,
+    TOO_FEW_SITES,
     TOO_MANY_COLUMNS,
     Table,
     figure,
     table_of,
 )
+from ledgerfed.consensus.totals.statistics.life_tables import (
+    Counting,
+    baseline_bins,
+    blocks_with_events,
+    cells_as_numbers,
+    first_spans,
+)
 from ledgerfed.consensus.totals.statistics.linear import (
     ONE,
-    PLACES,
-    Matrix,
     Vector,
-    applied,
     as_numbers,
-    inner,
-    inverse_of,
-    least_pivot,
     over,
-    symmetric,
     times,
     triangle_size,
     widened,
 )
-from ledgerfed.consensus.totals.statistics.newton import Found, Search, derivatives_of, is_plausible
-from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
-from ledgerfed.consensus.totals.statistics.user_units import in_user_units
+from ledgerfed.consensus.totals.statistics.mixed import MixedSearch
+from ledgerfed.consensus.totals.statistics.newton import Found, Search, derivatives_of
+from ledgerfed.consensus.totals.statistics.starts import Finding, from_products, from_zero
+from ledgerfed.consensus.totals.statistics.user_units import UserUnits
 from ledgerfed.consensus.totals.steps import Reply, Steps
-from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, AnalysisPlan, Regression
-from ledgerfed.protocol.hashing import MAX_NUMBER
+from ledgerfed.protocol.analysis_plan import (
+    BINOMIAL,
+    COX,
+    GAUSSIAN,
+    MILLION,
+    POISSON,
+    AnalysisPlan,
+    Regression,
+)
+from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED, LARGEST_PROPENSITY_WEIGHT, RANDOM
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, REAL, Ask, Quantity
 
-_Finding = Generator[Ask, Reply, Found]
+PROPENSITY: Final = "propensity-"
+"""What the steps of a propensity model begin with."""
+SITE_VARIANCE: Final = "the variance between members"
 
 
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
     """Ask for the sums of a regression, and return its table."""
-    search, width = Search(analysis, index, plan.has_flags), len(analysis.terms)
-    step, first, at = _first_matrix(analysis)
+    kind = MixedSearch if analysis.methods.site_effects == RANDOM else Search
+    fit = _Fit(plan, kind(analysis, index, plan.has_flags))
     if plan.has_flags:
-        flags = [Quantity(FLAG, len(analysis.guards), max(1, plan.min_cell))] if analysis.guards else []
-        reply = yield from search.ask("guards", *flags, Quantity(COUNT, 2))
-        cells, (rows, left_out) = [*reply.values[0]] if flags else [], reply.values[-1]
-    else:
-        size = len(analysis.guards) + len(analysis.cross_table) + 2
-        counts = Quantity(COUNT, size, isqrt(size) + 1)
-        reply = yield from search.ask("first", *first, counts, at=at, has_matrix=True)
-        *cells, rows, left_out = reply.values[-1]
-    if min(*cells, rows, left_out) < 0:
-        return _table(search, INCONSISTENT)
-    counted: Table = {"rows": rows, "left_out": left_out} | ({} if plan.has_flags else {"cells": cells})
-    if not all(cells[: len(analysis.guards)]):
-        return _table(search, TOO_FEW, analysis.guards[cells.index(0)]) | counted
-    if rows < max(plan.rows_per_column * width, width + 1):
-        return _table(search, TOO_MANY_COLUMNS) | counted
-
-    if plan.has_flags:
-        reply = yield from search.ask(step, *first, at=at, has_matrix=True)
-    found = yield from (_cox(search, reply) if analysis.family == COX else _glm(search, reply, rows))
-    about = "" if found.term is None else (*analysis.terms, analysis.outcome)[found.term].name
-    closed = (yield from _closed(search, found)) if found.theta else {}
-    return _table(search, found.status, about) | counted | closed
+        return fit.table((yield from fit.with_flags()))
+    if analysis.propensity is not None:
+        before = _Fit(plan, Search(analysis.propensity, index, has_flags=False, prefix=PROPENSITY))
+        found = yield from before.estimate()
+        fit.search.sums, fit.search.matrices = before.search.sums, before.search.matrices
+        fit.keys["propensity"] = before.table(found)
+        if not found.theta:
+            return fit.table(Found(found.status))
+        fit.search.context = as_numbers(found.theta)
+    if analysis.methods.needs_life_table and (failed := (yield from fit.open_life_table())):
+        return fit.table(failed)
+    found = yield from fit.estimate()
+    return fit.table((yield from fit.closed(found)) if found.theta else found)
 
 
-def _first_matrix(analysis: Regression) -> tuple[str, tuple[Quantity, ...], Vector]:
-    """Return the step that gives a fit's first matrix, its quantities, and the coefficients there."""
-    width = len(analysis.terms)
-    if analysis.family == COX:
-        return "matrix", derivatives_of(analysis), [0] * width
-    return "products", (Quantity(REAL, triangle_size(width + 1), width + 1),), ()
-
-
-def _table(search: Search, status: str, about: str = "") -> Table:
-    return table_of(search.analysis, status, about=about) | {
-        "family": search.analysis.family,
-        "terms": [term.name for term in search.analysis.terms],
-        "sums": search.sums,
-        "matrices": search.matrices,
-    }
-
-
-def _cox(search: Search, reply: Reply) -> _Finding:
-    terms = search.analysis.terms
-    zero = [0] * len(terms)
-    (events,), matrix, point = reply.values[2], search.matrix_in(reply), search.point_in(reply, zero)
-    if events < 1:
-        return Found(INCONSISTENT)
-    if isinstance(point, int):
-        return Found(COLLINEAR, point)
-    units = Units.of(terms, [row[j] // events for j, row in enumerate(matrix)], point, events * ONE)
-    return replace((yield from search.climb(point, units)), events=events)
-
-
-def _glm(search: Search, reply: Reply, rows: int) -> _Finding:
-    analysis, width = search.analysis, len(search.analysis.terms)
-    *of_terms, (*with_outcome, squares) = symmetric(widened(reply.values[0]), width + 1)
-    products = [row[:width] for row in of_terms]
-    inverse = inverse_of(products)
-    if isinstance(inverse, int):
-        return Found(COLLINEAR, inverse)
-    if analysis.family == GAUSSIAN:
-        return _least_squares(inverse, with_outcome, squares, rows)
-
-    if analysis.family == POISSON:
-        with_outcome = [value * analysis.outcome.ceiling for value in with_outcome]
-    events = (with_outcome[0] + ONE // 2) // ONE
-    if not 1 <= events <= (rows - 1 if analysis.family == BINOMIAL else MAX_NUMBER):
-        return Found(INCONSISTENT)
-    others = rows - events if analysis.family == BINOMIAL else rows
-    point = Point(
-        theta=[_log(events) - _log(others)] + [0] * (width - 1),
-        gradient=[both - one * events // rows for both, one in zip(with_outcome, products[0], strict=True)],
-        inverse=[[value * rows * rows // (events * others) for value in row] for row in inverse],
+def first_quantities(analysis: Regression, nuisance: int) -> tuple[Quantity, ...]:
+    """Return the quantities of `first`: a matrix, the guards, the members, two weights, and the balance."""
+    sizes = len(analysis.guards) + len(analysis.cross_table) + 2, 3 + len(analysis.methods.heterogeneity)
+    balance = [] if analysis.propensity is None else [2 * (3 * len(analysis.propensity.slopes) + 2)]
+    return (
+        *_first_matrix(analysis, nuisance),
+        *(Quantity(COUNT, size, isqrt(size) + 1) for size in sizes),
+        *(Quantity(REAL, size, isqrt(size) + 1) for size in (2, *balance)),
     )
-    units = Units.of(analysis.slopes, _variances(products, rows), point, ONE * events * others // rows)
-    is_steep = analysis.family == POISSON and _is_steep(units.step_from(point), rows)
-    start = (yield from _start_at_the_counts(search, ONE * events // (10 * rows))) if is_steep else point
-    if isinstance(start, int):
-        return Found(NO_CONVERGENCE, start)
-    return replace((yield from search.climb(start, units)), events=events)
 
 
-def _least_squares(inverse: Matrix, with_outcome: Vector, squares: int, rows: int) -> Found:
-    theta = applied(inverse, with_outcome)
-    residual = squares - inner(theta, with_outcome)
-    if residual <= least_pivot(squares):
-        return Found(COLLINEAR, len(theta))  # the terms explain the outcome itself
-    return Found(DONE, theta=theta, inverse=inverse, dispersion=residual // (rows - len(theta)))
+def starts_at_zero(analysis: Regression) -> bool:
+    """Return whether a fit's first matrix is the information at 0, and not a sum of products."""
+    return not analysis.has_intercept and analysis.family != GAUSSIAN
 
 
-def _variances(products: Matrix, rows: int) -> list[int]:
-    means = [total // rows for total in products[0]]
-    return [products[j][j] // rows - times(mean, mean) for j, mean in enumerate(means)]
+def _first_matrix(analysis: Regression, nuisance: int = 0) -> tuple[Quantity, ...]:
+    if starts_at_zero(analysis):
+        return derivatives_of(analysis, nuisance)
+    return (Quantity(REAL, triangle_size(len(analysis.terms) + 1), len(analysis.terms) + 1),)
 
 
-def _is_steep(step: Step, rows: int) -> bool:
-    """Return whether effects are strong, or moderate and larger than the noise of a single count."""
-    return step.stride > ONE >> 1 or (step.stride > ONE >> 3 and step.decrement > rows * ONE)
+@dataclass(slots=True)
+class _Fit:
+    """A regression under way, with the `keys` that its table has so far."""
+
+    plan: AnalysisPlan
+    search: Search
+    keys: Table = field(default_factory=dict)
+    sample: Sample = Sample(0, 0, (), 0)  # noqa: RUF009 (it is frozen)
+
+    def table(self, found: Found) -> Table:
+        search, analysis = self.search, self.search.analysis
+        names = [term.name for term in analysis.terms]
+        after = SITE_VARIANCE if isinstance(search, MixedSearch) and search.taken else analysis.outcome.name
+        about = "" if found.term is None else (*names, after, after)[max(0, found.term - search.nuisance)]
+        table = table_of(analysis, found.status, about=about) | {"family": analysis.family, "terms": names}
+        return table | {"sums": search.sums, "matrices": search.matrices} | self.keys
+
+    def open_life_table(self) -> Generator[Ask, Reply, Found | None]:
+        """Put the life table before the numbers of all later asks; return how the fit ends, if it does."""
+        search, analysis = self.search, self.search.analysis
+        counting = Counting(search.index, self.plan.baselines(analysis), analysis.methods.entry is not None)
+        spans = first_spans(analysis.edges)
+        reply = yield from search.counted(_asking(counting.ask("life", spans)))
+        cells = yield from search.counted(counting.refined(counting.cells_in(reply, spans)))
+        if cells is None:
+            return Found(INCONSISTENT)
+        search.context += tuple(map(str, cells_as_numbers(cells)))
+        if analysis.methods.baseline != COMMON:
+            return None
+        search.nuisance = sum(map(len, baseline_bins(cells, is_weighted=analysis.is_weighted)))
+        blocks = blocks_with_events(cells)
+        if analysis.is_weighted and blocks:
+            reply = yield from search.ask("hazard", Quantity(REAL, 2 * blocks, isqrt(blocks) + 2))
+            search.context += tuple(map(str, reply.values[0]))
+        return None
+
+    def estimate(self) -> Finding:
+        """Ask for `first`, and find the maximum."""
+        search, analysis, methods = self.search, self.search.analysis, self.search.analysis.methods
+        at = [0] * (search.nuisance + len(analysis.terms)) * starts_at_zero(analysis)
+        reply = yield from search.ask(
+            "first", *first_quantities(analysis, search.nuisance), at=at, has_matrix=True
+        )
+        search.first = search.sums
+        counts, sites, weights, *balance = reply.values[len(_first_matrix(analysis, search.nuisance)) :]
+        (*cells, rows, left_out), (members, idle, capped, *estimating) = counts, sites
+        if min(*counts, *sites) < 0:
+            return Found(INCONSISTENT)
+        self.keys |= {"rows": rows, "left_out": left_out, "cells": cells}
+        self.keys |= {"members": members, "idle": idle, "capped": capped}
+        own = members * (methods.site_effects == FIXED)
+        if failed := self._too_few(cells[: len(analysis.guards)], rows, own):
+            return failed
+        if (methods.site_effects == RANDOM or methods.cov_type == CLUSTER) and members < self.plan.min_sites:
+            return Found(TOO_FEW_SITES)
+        weight, outcomes = widened(weights)
+        if analysis.is_weighted and weight <= 0:
+            return Found(INCONSISTENT)
+        search.scale = over(rows * ONE, weight) if analysis.is_weighted else ONE
+        self.sample = Sample(
+            rows, members, estimating, self.plan.min_sites, _mean_weight(analysis, weight, rows)
+        )
+        if starts_at_zero(analysis):
+            events = times(search.scale, outcomes) * (
+                analysis.outcome.ceiling if analysis.family == POISSON else 1
+            )
+            information = (
+                events * (rows * ONE - events) // (rows * ONE) if analysis.family == BINOMIAL else events
+            )
+            found = yield from from_zero(search, reply, information)
+        else:
+            found = yield from from_products(search, reply, rows - own)
+        if found.theta:
+            has_events = analysis.family in (BINOMIAL, COX) and analysis.guards
+            self.keys |= {
+                "params": self._units(found).params(found.theta),
+                "events": cells[0] if has_events else None,
+            }
+            self.keys |= {"balance": [figure(one, 1 << UNIT_BITS) for one in balance[0]]} if balance else {}
+        return found
+
+    def closed(self, found: Found) -> Finding:
+        """Add the keys of a fit that stands."""
+        units = self._units(found)
+        keys = yield from Closing(self.search, found, self.sample, units).keys()
+        if keys is None:
+            return Found(INCONSISTENT)
+        self.keys |= keys | {"influence": [*self.search.context, *as_numbers(self._influence(found))]}
+        if isinstance(self.search, MixedSearch):
+            self.keys["variances"] = [*map(units.of_outcome, found.theta[len(self.search.analysis.terms) :])]
+        return found
+
+    def with_flags(self) -> Finding:
+        """Ask for all sums of a plan with flags."""
+        search, analysis = self.search, self.search.analysis
+        flags = [Quantity(FLAG, len(analysis.guards), max(1, self.plan.min_cell))] if analysis.guards else []
+        reply = yield from search.ask("guards", *flags, Quantity(COUNT, 2))
+        rows, left_out = reply.values[-1]
+        if min(rows, left_out) < 0:
+            return Found(INCONSISTENT)
+        self.keys |= {"rows": rows, "left_out": left_out}
+        if failed := self._too_few(reply.values[0] if flags else (), rows):
+            return failed
+        step, at = ("matrix", [0] * len(analysis.terms)) if analysis.family == COX else ("products", [])
+        reply = yield from search.ask(step, *_first_matrix(analysis), at=at, has_matrix=True)
+        search.first = search.sums
+        if analysis.family == COX:
+            (events,) = reply.values[2]
+            found = replace((yield from from_zero(search, reply, events * ONE)), events=events)
+        else:
+            found = yield from from_products(search, reply, rows)
+        if found.theta:
+            units = self._units(found)
+            reply = yield from search.ask(
+                "pull", Quantity(PULL, len(analysis.slopes)), at=self._influence(found)
+            )
+            self.keys |= {
+                "params": units.params(found.theta),
+                "covariance": units.covariance(found.inverse, found.dispersion),
+                "events": found.events,
+                "pulls": [max(votes, default=0) for votes in reply.declared],
+                "unexplained": figure(max(map(abs, reply.values[0])), 1 << UNIT_BITS),
+            }
+        return found
+
+    def _too_few(self, guarded: Vector, rows: int, own_intercepts: int = 0) -> Found | None:
+        analysis, width = self.search.analysis, len(self.search.analysis.terms)
+        if not all(guarded):
+            self.keys["about"] = analysis.guards[guarded.index(0)]
+            return Found(TOO_FEW)
+        is_wide = rows < max(self.plan.rows_per_column * width, width + own_intercepts + 1)
+        return Found(TOO_MANY_COLUMNS) if is_wide else None
+
+    def _units(self, found: Found) -> UserUnits:
+        return UserUnits(self.search.analysis, len(found.theta), self.search.nuisance)
+
+    def _influence(self, found: Found) -> list[int]:
+        """Return the coefficients, and for each slope the row that turns a gradient into a pull."""
+        analysis, numbers = self.search.analysis, [*found.theta]
+        for j in range(
+            self.search.nuisance + analysis.has_intercept, self.search.nuisance + len(analysis.terms)
+        ):
+            error = max(1, isqrt(max(0, found.dispersion * found.inverse[j][j])))
+            numbers += self.search.scaled([over(value, error) for value in found.inverse[j]])
+        return numbers
 
 
-def _start_at_the_counts(search: Search, added: int) -> Generator[Ask, Reply, Point | int]:
-    """Return the point after one step of IRLS from the means y + `added`, or a term for which there is none.
-
-    From the common mean, Newton's step overshoots large counts by far, and comes back by only 1 a sum.
-    """
-    width, largest = len(search.analysis.terms), search.analysis.outcome.ceiling
-    right = Quantity(REAL, width, 2 * largest * (largest.bit_length() + 2) * (isqrt(width) + 1))
-    left = Quantity(REAL, triangle_size(width), 2 * largest * width)
-    reply = yield from search.ask("start", right, left, at=[min(added, largest * ONE)], has_matrix=True)
-    inverse = inverse_of(search.matrix_in(reply))
-    if isinstance(inverse, int):
-        return inverse
-    theta = applied(inverse, widened(reply.values[0]))
-    if not is_plausible(theta):
-        return 0
-    return search.point_in((yield from search.derivatives(theta, has_matrix=True)), theta)
+def _asking(ask: Ask) -> Generator[Ask, Reply, Reply]:
+    return (yield ask)
 
 
-def _closed(search: Search, found: Found) -> Steps:
-    """Return the keys of a fit that stands; a plan with flags asks for the pulls first."""
-    slopes = len(search.analysis.slopes)
-    whitening: list[int] = []
-    for j, row in [*enumerate(found.inverse)][-slopes:]:
-        error = max(1, isqrt(found.dispersion * row[j]))
-        whitening += (over(value, error) for value in row)
-    params, covariance = in_user_units(search.analysis, found)
-    table: Table = {"params": params, "covariance": covariance, "events": found.events}
-    if not search.has_flags:
-        return table | {"influence": [*as_numbers([*found.theta, *whitening])]}
-    reply = yield from search.ask("pull", Quantity(PULL, slopes), at=[*found.theta, *whitening])
-    return table | {
-        "pulls": [max(votes, default=0) for votes in reply.declared],
-        "unexplained": figure(max(map(abs, reply.values[0])), 1 << UNIT_BITS),
-    }
-
-
-def _log(count: int) -> int:
-    return natural_log(count << LOG_PLACES) << (PLACES - LOG_PLACES)
+def _mean_weight(analysis: Regression, total: int, rows: int) -> int:
+    """Return the rows' mean weight, from the `total` of weights that were divided by the largest possible."""
+    if not analysis.is_weighted:
+        return ONE
+    largest = LARGEST_PROPENSITY_WEIGHT * MILLION if analysis.weights is None else analysis.weights.high
+    return max(1, total * largest // (MILLION * rows))

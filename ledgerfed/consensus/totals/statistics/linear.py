@@ -95,6 +95,26 @@ def inverse_of(matrix: Matrix) -> Matrix | int:
     return explained[-1] if explained else [[-value for value in row] for row in swept]
 
 
+def part_of(matrix: Matrix, kept: Sequence[int]) -> Matrix:
+    """Return these rows and columns."""
+    return [[matrix[i][j] for j in kept] for i in kept]
+
+
+def partial_inverse(matrix: Matrix) -> tuple[list[int], Matrix]:
+    """Return the columns that are left when each that the others explain is dropped, and their inverse."""
+    kept = [*range(len(matrix))]
+    while isinstance(inverse := inverse_of(part_of(matrix, kept)), int):
+        del kept[inverse]
+    return kept, inverse
+
+
+def score_test(score: Vector, variance: Matrix) -> tuple[int, int]:
+    """Return the chi-square statistic of a score, and its degrees of freedom."""
+    kept, inverse = partial_inverse(variance)
+    own = [score[j] for j in kept]
+    return max(0, inner(own, applied(inverse, own))), len(kept)
+
+
 def updated_inverse(inverse: Matrix, step: Vector, fall: Vector) -> Matrix:
     """Return the BFGS update of an inverse, after the gradient has fallen by `fall` over a `step`.
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from dataclasses import dataclass
 from math import isqrt
-from typing import Final
+from typing import Final, TypeVar
 
 from ledgerfed.consensus.totals.statistics.figures import DONE, NO_CONVERGENCE, ROUGH, SEPARATION
 from ledgerfed.consensus.totals.statistics.linear import (
@@ -34,15 +34,18 @@ from ledgerfed.consensus.totals.statistics.linear import (
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, POISSON, Regression
+from ledgerfed.protocol.fit_methods import COMMON
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
 
-STEPS: Final = 9
-"""The sums after the first matrix; a plan with flags has two fewer."""
+STEPS: Final = 19
+"""The most sums from the first matrix to the maximum."""
+STEPS_WITH_FLAGS: Final = 7
 HELD_AT: Final = 16
 """Members hold a Poisson mean at so many times the largest outcome, and say so."""
 _LONGEST_STRIDE: Final = 2 * ONE
 _LARGEST: Final = ONE << 32
 """No honest coefficient comes near it."""
+_Result = TypeVar("_Result")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,23 +65,33 @@ class Found:
 
 @dataclass(slots=True)
 class Search:
-    """Asks the questions of one regression, and counts its `sums` and the `matrices` among them."""
+    """Asks the questions of one regression, and counts its `sums` and the `matrices` among them.
+
+    The numbers of each ask begin with the `context`, and its step with the `prefix`. `first` counts the sums
+    up to the first matrix. The coefficients begin with `nuisance` bins of a baseline. `scale` takes weighted
+    totals to a mean weight of 1.
+    """
 
     analysis: Regression
     index: int
     has_flags: bool
     sums: int = 0
     matrices: int = 0
+    first: int = 0
+    prefix: str = ""
+    context: tuple[str, ...] = ()
+    nuisance: int = 0
+    scale: int = ONE
 
     @property
     def taken(self) -> int:
         """The sums since the first matrix."""
-        return self.sums - 1 - self.has_flags
+        return self.sums - self.first
 
     @property
     def left(self) -> int:
         """The sums that it may still ask for."""
-        return STEPS - 2 * self.has_flags - self.taken
+        return (STEPS_WITH_FLAGS if self.has_flags else STEPS) - self.taken
 
     def ask(
         self, step: str, *quantities: Quantity, at: Vector = (), has_matrix: bool = False
@@ -86,26 +99,54 @@ class Search:
         """Return the reply to one more sum."""
         self.sums += 1
         self.matrices += has_matrix
-        return (yield Ask(self.index, step, quantities, as_numbers(at)))
+        return (yield Ask(self.index, self.prefix + step, quantities, self.context + as_numbers(at)))
+
+    def counted(self, steps: Generator[Ask, Reply, _Result]) -> Generator[Ask, Reply, _Result]:
+        """Return the result of other steps, whose sums count as the fit's."""
+        try:
+            ask = next(steps)
+            while True:
+                self.sums += 1
+                ask = steps.send((yield ask))
+        except StopIteration as end:
+            result: _Result = end.value
+            return result
+
+    def scaled(self, values: Vector) -> list[int]:
+        """Return weighted values as they are at a mean weight of 1."""
+        return [times(self.scale, value) for value in values]
+
+    def totals(self, reply: Reply, place: int) -> list[int]:
+        """Return the weighted totals of one quantity."""
+        return self.scaled(widened(reply.values[place]))
 
     def derivatives(self, theta: Vector, *, has_matrix: bool) -> Generator[Ask, Reply, Reply]:
         """Return the gradient at `theta`, and with it the matrix and the family's further number."""
-        quantities = derivatives_of(self.analysis)
+        quantities = derivatives_of(self.analysis, self.nuisance)
         if has_matrix:
             return (yield from self.ask("matrix", *quantities, at=theta, has_matrix=True))
         return (yield from self.ask("gradient", quantities[0], at=theta))
 
     def matrix_in(self, reply: Reply) -> Matrix:
         """Return the matrix of a reply that has one."""
-        return symmetric(widened(reply.values[1]), len(self.analysis.terms))
+        return symmetric(self.totals(reply, 1), self.nuisance + len(self.analysis.terms))
+
+    def gradient_in(self, reply: Reply, theta: Vector) -> Vector:
+        """Return the gradient of the reply at `theta`."""
+        del theta
+        return self.totals(reply, 0)
 
     def point_in(self, reply: Reply, theta: Vector) -> Point | int:
         """Return the point of a reply with a matrix, or a term that the others explain there."""
         inverse = inverse_of(self.matrix_in(reply))
         if isinstance(inverse, int):
             return inverse
-        was_held = self.analysis.family == POISSON and bool(reply.values[2][0])
-        return Point(theta, widened(reply.values[0]), inverse, is_exact=not was_held)
+        was_held = can_be_held(self.analysis) and bool(reply.values[2][0])
+        return Point(theta, self.totals(reply, 0), inverse, is_exact=not was_held)
+
+    def is_done(self, step: Step) -> bool:
+        """Return whether the fit ends with this step from a matrix."""
+        return step.is_negligible
 
     def climb(self, point: Point, units: Units) -> Generator[Ask, Reply, Found]:
         """Step from a first point until the fit ends."""
@@ -114,10 +155,13 @@ class Search:
         while True:
             step = units.step_from(point)
             is_exact = point.is_exact and self.taken > 0
-            if is_exact and step.is_negligible:
+            if is_exact and self.is_done(step):
                 return Found(DONE, theta=_moved(point.theta, step.change), inverse=point.inverse)
             if is_exact and exact_before is not None and step.runs_off(exact_before):
-                return Found(SEPARATION, step.term)
+                if not self.prefix:
+                    return Found(SEPARATION, step.term)
+                if step.decrement < ONE >> 8:  # a propensity's weights have a limit all the same
+                    return Found(SEPARATION, step.term, _moved(point.theta, step.change), point.inverse)
             if not self.left:
                 return _last(point, step, has_turned=has_turned)
             exact_before = step if is_exact else None
@@ -128,13 +172,13 @@ class Search:
 
     def _advance(self, point: Point, step: Step) -> Generator[Ask, Reply, Point | int]:
         """Return the next point, or the term for which there is none."""
-        change, has_matrix = self._shortened(step), self._needs_matrix(step)
+        change, has_matrix = self.shortened(point, step), self.needs_matrix(step)
         while True:
             theta = _moved(point.theta, change)
             if not is_plausible(theta):
                 return step.term
             reply = yield from self.derivatives(theta, has_matrix=has_matrix)
-            gradient = widened(reply.values[0])
+            gradient = self.gradient_in(reply, theta)
             rise, fall = inner(point.gradient, change), -inner(gradient, change)
             if not 0 < rise < fall or self.left <= 1:
                 break
@@ -146,13 +190,15 @@ class Search:
         fallen = [old - new for old, new in zip(point.gradient, gradient, strict=True)]
         return Point(theta, gradient, updated_inverse(point.inverse, change, fallen), is_exact=False)
 
-    def _shortened(self, step: Step) -> list[int]:
-        if self.analysis.family == COX and not self.taken:
+    def shortened(self, point: Point, step: Step) -> list[int]:
+        """Return the change of the coefficients that is tried first."""
+        del point
+        if not self.analysis.has_intercept and not self.taken:
             # At 0 the matrix has not yet met the far tail of a skewed covariate, and the step is too long.
             return [over(value, ONE + step.stride) for value in step.change]
         return [value * _LONGEST_STRIDE // max(step.stride, _LONGEST_STRIDE) for value in step.change]
 
-    def _needs_matrix(self, step: Step) -> bool:
+    def needs_matrix(self, step: Step) -> bool:
         """Return whether the next sum has the matrix."""
         is_far = self.taken > 0 and step.stride > 2 * ONE >> self.taken
         is_late = self.left <= 2 or (self.left == 3 and step.decrement > ONE >> 2)
@@ -176,10 +222,21 @@ def _moved(theta: Vector, change: Vector) -> list[int]:
     return [old + value for old, value in zip(theta, change, strict=True)]
 
 
-def derivatives_of(analysis: Regression) -> tuple[Quantity, ...]:
+def can_be_held(analysis: Regression) -> bool:
+    """Return whether a `matrix` ends with a number that says whether a member has held a mean."""
+    return (analysis.family == POISSON and analysis.has_intercept) or analysis.methods.baseline == COMMON
+
+
+def derivatives_of(analysis: Regression, nuisance: int = 0) -> tuple[Quantity, ...]:
     """Return the quantities of a `matrix`; a row of d scaled terms is at most isqrt(d) + 1 long."""
     width = len(analysis.terms)
     length, triangle = isqrt(width) + 1, triangle_size(width)
+    if analysis.methods.baseline == COMMON:
+        size, bound = nuisance + width, HELD_AT**2 * (width + 1)
+        return Quantity(REAL, size, bound), Quantity(REAL, triangle_size(size), bound), Quantity(COUNT, 1)
+    if analysis.family != COX and not analysis.has_intercept:
+        largest = analysis.outcome.ceiling if analysis.family == POISSON else 1
+        return Quantity(REAL, width, 2 * largest * length), Quantity(REAL, triangle, largest * width)
     if analysis.family == BINOMIAL:
         return Quantity(REAL, width, length), Quantity(REAL, triangle, width)
     if analysis.family == COX:

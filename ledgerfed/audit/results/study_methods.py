@@ -1,0 +1,203 @@
+"""What a regression's methods add to its coefficients: further tables, and notes.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from math import exp, sqrt
+from typing import Final
+
+from ledgerfed.audit.results.study_curves import chi_square_tail
+from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_parts import Counter, Part, exactly
+from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure
+from ledgerfed.display.numbers import readable
+from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Regression
+from ledgerfed.protocol.fit_methods import CLUSTER, FIXED, LARGEST_PROPENSITY_WEIGHT, NONROBUST
+
+HETEROGENEITY: Final = "heterogeneity"
+PH_TEST: Final = "ph_test"
+BALANCE: Final = "balance"
+WITHIN_SITES: Final = "within_sites"
+VARIANCES: Final = "variances"
+_MATERIAL: Final = 0.1
+"""A change of a coefficient by this share is the usual sign of confounding."""
+_IMBALANCE: Final = 0.1
+_FEW_CLUSTERS: Final = 10
+_OVERDISPERSED: Final = 1.2
+
+
+def parts(fit: Regression, table: Table) -> Iterator[Part]:
+    """Yield the tables of the methods that the fit has."""
+    if "variances" in table:
+        names = ("residual", "members' intercepts")[-len(table["variances"]) :]
+        found = (
+            (name, float(one), sqrt(float(one))) for name, one in zip(names, table["variances"], strict=True)
+        )
+        yield Part(VARIANCES, "Variance components", ("component", "variance", "sd"), tuple(found))
+    if differing := tuple(_differing(fit, table)):
+        header = ("term", "pooled", "coef", "se")
+        yield Part(WITHIN_SITES, "Coefficients that differ within sites", header, differing)
+    if "heterogeneity" in table:
+        header_of_spread = ("term", "sites", "Q", "df", "p", "I2", "tau2", "coef", "se", "lower", "upper")
+        spreads = tuple(_heterogeneity(fit, one) for one in table["heterogeneity"])
+        yield Part(HETEROGENEITY, "Heterogeneity between sites", header_of_spread, spreads)
+    if "ph_test" in table:
+        tests = zip((*(term.name for term in fit.terms), "GLOBAL"), table["ph_test"], strict=True)
+        title = f"Test of proportional hazards (time transform: {fit.methods.ph_test})"
+        yield Part(
+            PH_TEST,
+            title,
+            ("term", "statistic", "df", "p"),
+            tuple((name, *_test(one)) for name, one in tests),
+        )
+    if fit.propensity is not None:
+        title = f"Balance: standardised differences of {fit.propensity.outcome.name} against the others"
+        yield Part(
+            BALANCE, title, ("term", "smd_before", "smd_after"), tuple(_balance(fit.propensity, table))
+        )
+
+
+def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = exactly) -> Iterator[str]:
+    """Yield what the methods did to the rows, and what the closing sums found."""
+    methods, members = fit.methods, table["members"]
+    if table["idle"]:
+        same = "the same outcome" if fit.family == BINOMIAL else "no event"
+        yield f"{_rows(shown, table['idle'])} inform no coefficient: at their sites, all have {same}"
+    if table["capped"]:
+        yield (
+            f"{_rows(shown, table['capped'])} would weigh more than {LARGEST_PROPENSITY_WEIGHT:,}, and have "
+            "that weight: the groups hardly overlap there; narrow the subset"
+        )
+    if fit.weights is not None and methods.cov_type == NONROBUST and not methods.frequencies:
+        yield 'the standard errors suit counts or precisions; sampling weights need cov_type="HC0"'
+    if methods.cov_type == CLUSTER and members < _FEW_CLUSTERS:
+        yield f"errors by site are too small with fewer than {_FEW_CLUSTERS} sites, and there are {members}"
+    yield from _on_dispersion(fit, table)
+    yield from _on_sites(fit, table)
+    yield from _on_heterogeneity(fit, table, plan)
+    if "variances" in table and not float(table["variances"][-1]) > 1e-12:
+        yield "the variance between members is estimated as 0, so the fit is that with one intercept"
+    if fit.propensity is not None:
+        left = [
+            str(term)
+            for term, _, after in _balance(fit.propensity, table)
+            if abs(float(after or 0)) > _IMBALANCE
+        ]
+        yield from [
+            f"after weighting, the groups still differ by more than {_IMBALANCE} SD in {', '.join(left)}"
+        ] * bool(left)
+        if table["propensity"]["status"] == "separation":
+            yield (
+                f"{table['propensity']['about']} predicts the treatment perfectly, so some rows have no "
+                "counterpart in the other group; merge its levels, or narrow the subset"
+            )
+        elif table["propensity"]["status"] != "done":
+            yield "the propensity model has not fully converged, so the weights are rough"
+
+
+def is_overdispersed(table: Table) -> bool:
+    """Return whether counts vary more than a Poisson model allows, and more so than chance would have it."""
+    freedom = max(1, table["rows"] - len(table["terms"]))
+    return (figure(table.get("dispersion")) or 0) > max(_OVERDISPERSED, 1 + 3 * sqrt(2 / freedom))
+
+
+def _rows(shown: Counter, count: int) -> str:
+    found = shown(count)
+    return "a few rows" if found is None else f"{'about ' * (shown is not exactly)}{found:,} rows"
+
+
+def _on_dispersion(fit: Regression, table: Table) -> Iterator[str]:
+    if not is_overdispersed(table):
+        return
+    dispersion = float(table["dispersion"])
+    found = f"overdispersion: Pearson's chi-square is {readable(dispersion)} times its degrees of freedom"
+    if fit.methods.cov_type != NONROBUST:
+        yield f"{found}; the robust standard errors allow for that"
+    else:
+        remedy = f'site_effects="{FIXED}" with ' * ("variances" in table) + 'cov_type="HC0"'
+        yield f"{found}, so standard errors are about {sqrt(dispersion):.1f} times too small; use {remedy}"
+
+
+def _differing(fit: Regression, table: Table) -> Iterator[tuple[str, float, float | None, float | None]]:
+    """Yield the terms that move by a standard error and a tenth, and by more than chance (Hausman's test)."""
+    widening = sqrt(float(table["dispersion"])) if is_overdispersed(table) else 1
+    for one in table.get("within", ()):
+        name, pooled = fit.terms[one["term"]].name, float(table["params"][one["term"]])
+        shift, variance, error = (
+            float(one["shift"]),
+            figure(one["variance"]),
+            sqrt(max(0, float(one["pooled"]))),
+        )
+        by_chance = 0 if variance is None else Z_95 * sqrt(max(0, variance - error * error))
+        if abs(shift) > max(widening * max(error, by_chance), _MATERIAL * abs(pooled)):
+            within = (None, None) if variance is None else (pooled + shift, widening * sqrt(max(0, variance)))
+            yield name, pooled, *within
+
+
+def _on_sites(fit: Regression, table: Table) -> Iterator[str]:
+    ratio = RATIOS.get(fit.family)
+
+    def effect(value: float) -> str:
+        return f"{exp(min(value, 700)) if ratio else value:.3g}"
+
+    found = [
+        f"{name}" if within is None else f"{name} (about {effect(within)}, against {effect(pooled)} here)"
+        for name, pooled, within, _ in _differing(fit, table)
+    ]
+    if found:
+        yield (
+            f"within sites, the {ratio or 'coefficient'} differs materially for {', '.join(found)}: the "
+            f'formula has one intercept for all sites; use site_effects="{FIXED}" to adjust for site'
+        )
+
+
+def _on_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    for one in table.get("heterogeneity", ()):
+        name, members = fit.terms[one["term"]].name, one["members"]
+        if lacking := table["members"] - members:
+            sites = f"{lacking} of {table['members']} sites"
+            yield f"heterogeneity of {name} leaves out {sites}, whose own rows give no estimate"
+        if one["coef"] is None:
+            what = "heterogeneity" if one["q"] is None else "the random-effects estimate"
+            yield (
+                f"{what} of {name} is withheld: with {members} sites it would show their own estimates "
+                f"(min_sites = {plan.min_sites}, and one more for that estimate)"
+            )
+
+
+def _heterogeneity(fit: Regression, one: Table) -> Row:
+    name, members, q = fit.terms[one["term"]].name, one["members"], figure(one["q"])
+    if q is None:
+        return name, members, *[None] * 9
+    test = q, members - 1, chi_square_tail(q, members - 1), max(0, 1 - (members - 1) / q) if q else 0.0
+    if (coefficient := figure(one["coef"])) is None:
+        return name, members, *test, figure(one["tau2"]), *[None] * 4
+    error = sqrt(max(0, float(one["variance"])))
+    estimate = coefficient, error, coefficient - Z_95 * error, coefficient + Z_95 * error
+    return name, members, *test, figure(one["tau2"]), *estimate
+
+
+def _test(one: Table) -> Row:
+    statistic = float(one["chi2"])
+    return (statistic, one["df"], chi_square_tail(statistic, one["df"])) if one["df"] else (None, 0, None)
+
+
+def _balance(model: Regression, table: Table) -> Iterator[Row]:
+    """Yield each term's difference without and with weights, both in the unweighted SD."""
+    totals, width = [*map(float, table["balance"])], len(model.slopes)
+    arms = totals[: len(totals) // 2], totals[len(totals) // 2 :]
+    for j, term in enumerate(model.slopes):
+        means, weighted, variances = [], [], []
+        for count, weight, *sums in arms:
+            first, second, with_weights = sums[j::width]
+            means.append(first / max(count, 1))
+            weighted.append(with_weights / weight if weight > 0 else means[-1])
+            variances.append((second - first * means[-1]) / max(count - (not term.is_indicator), 1))
+        spread = sqrt(max(0, sum(variances) / 2))
+        yield (
+            term.name,
+            *((treated - control) / spread if spread else None for control, treated in (means, weighted)),
+        )

@@ -1,0 +1,251 @@
+"""The sums at a fit's estimate: dispersion, robust errors, the estimate within members, and tests.
+
+Rules:
+- one sum has all parts that the model needs. Their size per row is not known before, so a member whose answer
+  exceeds a bound says so, and the sum is asked again with wider ones;
+- a second moment of members' own figures is asked only of `min_sites` members or more.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping, Sequence
+from dataclasses import dataclass
+from math import isqrt
+from typing import Final
+
+from ledgerfed.consensus.totals.statistics.figures import Table, figure, pieces
+from ledgerfed.consensus.totals.statistics.linear import (
+    ONE,
+    Vector,
+    applied,
+    inner,
+    least_pivot,
+    over,
+    part_of,
+    partial_inverse,
+    score_test,
+    symmetric,
+    times,
+    triangle_size,
+    widened,
+)
+from ledgerfed.consensus.totals.statistics.newton import Found, Search
+from ledgerfed.consensus.totals.statistics.user_units import UserUnits
+from ledgerfed.consensus.totals.steps import Reply
+from ledgerfed.protocol.analysis_plan import COX, GAUSSIAN, POISSON, Regression
+from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED, HC1, NONROBUST
+from ledgerfed.protocol.totals import COUNT, REAL, Ask, Quantity
+
+PARTS: Final = ("pearson", "meat", "within", "within_matrix", "ph", "ph_matrix", "moments")
+"""The parts of a closing sum, in their order."""
+_WIDENINGS: Final = (8, 18, 28)
+
+
+@dataclass(frozen=True, slots=True)
+class Sample:
+    """The complete `rows`, the `members` that have any, and those with their own estimate of each term.
+
+    `mean_weight` is that of the rows, with 128 places.
+    """
+
+    rows: int
+    members: int
+    estimating: Sequence[int]
+    min_sites: int
+    mean_weight: int = ONE
+
+
+def closing_sizes(analysis: Regression, sample: Sample, nuisance: int) -> dict[str, int]:
+    """Return how many real numbers each part has; a common baseline has `nuisance` coefficients."""
+    methods, width, slopes = analysis.methods, len(analysis.terms), len(analysis.slopes)
+    is_pooled = analysis.family != COX and methods.site_effects is None and sample.members > 1
+    tested = nuisance + (methods.baseline == COMMON) + 2 * width if methods.ph_test else 0
+    sizes = (
+        int(analysis.family == POISSON),
+        triangle_size(width) * (methods.cov_type != NONROBUST),
+        slopes * is_pooled,
+        triangle_size(slopes) * (is_pooled and sample.members >= sample.min_sites),
+        tested,
+        triangle_size(tested),
+        4 * sum(members >= sample.min_sites for members in sample.estimating),
+    )
+    return dict(zip(PARTS, sizes, strict=True))
+
+
+@dataclass(frozen=True, slots=True)
+class Closing:
+    """Asks for the last sums of a fit that stands."""
+
+    search: Search
+    found: Found
+    sample: Sample
+    units: UserUnits
+
+    def keys(self) -> Generator[Ask, Reply, Table | None]:
+        """Return the covariance and what else the table gains; None if an answer exceeds every bound."""
+        analysis, sample, found = self.search.analysis, self.sample, self.found
+        sizes = closing_sizes(analysis, sample, self.search.nuisance)
+        compared = dict(zip(analysis.methods.heterogeneity, sample.estimating, strict=True))
+        terms = [term for term, members in compared.items() if members >= sample.min_sites]
+        rows = self.units.whitening(found) if sizes["meat"] else []
+        at = [*found.theta, *(times(self.search.scale, value) for row in rows for value in row)]
+        at += (number for term in terms for number in (term * ONE, self._error(term)))
+        parts = yield from self._unheld("closing", sizes, at)
+        if parts is None:
+            return None
+        table: Table = {"covariance": self._covariance(parts.get("meat"))}
+        if "pearson" in parts:
+            pearson = times(times(self.search.scale, parts["pearson"][0]), sample.mean_weight)
+            table["dispersion"] = figure(pearson, self._freedom)
+        if "within" in parts:
+            table["within"] = self._within(parts["within"], parts.get("within_matrix"))
+        if "ph" in parts:
+            table["ph_test"] = self._ph_test(parts["ph"], parts["ph_matrix"])
+        if compared:
+            moments = dict(zip(terms, pieces(parts.get("moments", ()), 4), strict=True))
+            if (spread := (yield from self._heterogeneity(compared, moments))) is None:
+                return None
+            table["heterogeneity"] = spread
+        return table
+
+    def _unheld(
+        self, step: str, sizes: Mapping[str, int], at: Vector
+    ) -> Generator[Ask, Reply, dict[str, Vector] | None]:
+        """Return the totals of the parts that have a size. The numbers begin with all sizes."""
+        asked = {name: size for name, size in sizes.items() if size}
+        if not asked:
+            return {}
+        largest = self.search.analysis.outcome.ceiling if self.search.analysis.family == POISSON else 1
+        bounds = {
+            name: (isqrt(size) + 1) * (largest if "within" in name else 1) for name, size in asked.items()
+        }
+        at = [*(size * ONE for size in sizes.values()), *at]
+        has_matrix = not asked.keys().isdisjoint(("meat", "within_matrix", "ph_matrix"))
+        for bits in _WIDENINGS:
+            reals = (Quantity(REAL, size, min(bounds[name] << bits, 1 << 52)) for name, size in asked.items())
+            reply = yield from self.search.ask(step, *reals, Quantity(COUNT, 1), at=at, has_matrix=has_matrix)
+            if not reply.values[-1][0]:
+                return dict(zip(asked, map(widened, reply.values), strict=False))
+        return None
+
+    @property
+    def _cases(self) -> int:
+        """The rows, or the sum of their weights if these are frequencies; with 128 places."""
+        return self.sample.rows * (
+            self.sample.mean_weight if self.search.analysis.methods.frequencies else ONE
+        )
+
+    @property
+    def _freedom(self) -> int:
+        analysis = self.search.analysis
+        fitted = len(analysis.terms) + self.sample.members * (analysis.methods.site_effects == FIXED)
+        return max(ONE, self._cases - fitted * ONE)
+
+    @property
+    def _dispersion(self) -> int:
+        """The factor of the inverse matrix, whose rows had a mean weight of 1."""
+        analysis = self.search.analysis
+        if analysis.family != GAUSSIAN:
+            return over(self.found.dispersion, self.sample.mean_weight)
+        if not analysis.methods.frequencies:
+            return self.found.dispersion
+        fitted = len(analysis.terms) + self.sample.members * (analysis.methods.site_effects == FIXED)
+        return over(self.found.dispersion * (self.sample.rows - fitted), self._freedom)
+
+    def _error(self, term: int) -> int:
+        at = self.search.nuisance + term
+        return max(1, isqrt(max(0, self._dispersion * self.found.inverse[at][at])))
+
+    def _covariance(self, meat: Vector | None) -> list[str]:
+        if meat is None:
+            return self.units.covariance(self.found.inverse, self._dispersion)
+        analysis, members, factor = self.search.analysis, self.sample.members, ONE
+        if analysis.methods.cov_type == HC1:
+            factor = over(self._cases, self._freedom)
+        if analysis.methods.cov_type == CLUSTER and analysis.family != COX:
+            factor = over(members, members - 1)
+        return self.units.robust_covariance(self.found, [times(factor, value) for value in meat])
+
+    def _within(self, totals: Vector, triangle: Vector | None) -> list[Table]:
+        """Return one Newton step towards the model with an intercept for each member, by term.
+
+        Without its matrix, the step has the pooled one, and so is too short.
+        """
+        gradient, slopes = self.search.scaled(totals), range(len(totals))
+        pooled = part_of(self.found.inverse, [slope + 1 for slope in slopes])
+        kept, inverse = [*slopes], pooled
+        if triangle is not None:
+            kept, inverse = partial_inverse(symmetric(self.search.scaled(triangle), len(totals)))
+        shifts = applied(inverse, [gradient[slope] for slope in kept])
+        return [
+            {
+                "term": slope + 1,
+                "shift": self.units.slope(slope + 1, shifts[at]),
+                "pooled": self.units.variance(slope + 1, times(self._dispersion, pooled[slope][slope])),
+                "variance": triangle
+                and self.units.variance(slope + 1, times(self._dispersion, inverse[at][at])),
+            }
+            for at, slope in enumerate(kept)
+        ]
+
+    def _ph_test(self, totals: Vector, triangle: Vector) -> list[Table]:
+        """Return the score tests of each term's product with time, and last of all together."""
+        weight = times(self.search.scale, self.sample.mean_weight)
+        score = [times(weight, value) for value in totals]
+        matrix = symmetric([times(weight, value) for value in triangle], len(score))
+        tested = range(len(score) - len(self.search.analysis.terms), len(score))
+        kept, inverse = partial_inverse(part_of(matrix, range(tested.start)))
+        across = [[matrix[i][j] for j in kept] for i in tested]
+        solved = [applied(inverse, row) for row in across]
+        rest = [
+            score[i] - inner(row, [score[j] for j in kept]) for i, row in zip(tested, solved, strict=True)
+        ]
+        variance = [
+            [
+                matrix[i][j] - inner(solved[min(i, j) - tested.start], across[max(i, j) - tested.start])
+                for j in tested
+            ]
+            for i in tested
+        ]
+        each = [score_test([value], [[variance[j][j]]]) for j, value in enumerate(rest)]
+        return [{"chi2": figure(chi2, ONE), "df": df} for chi2, df in (*each, score_test(rest, variance))]
+
+    def _heterogeneity(
+        self, compared: Mapping[int, int], moments: Mapping[int, Vector]
+    ) -> Generator[Ask, Reply, list[Table] | None]:
+        """Return Cochran's Q, and tau² and the estimate of DerSimonian and Laird, for each term.
+
+        Members give their estimates from the common one, and in its standard errors.
+        """
+        spreads = {term: _spread(compared[term], *own) for term, own in moments.items()}
+        pooled = [term for term in moments if compared[term] > self.sample.min_sites]
+        at = [*self.found.theta]
+        at += (number for term in pooled for number in (term * ONE, self._error(term), spreads[term][1]))
+        parts = yield from self._unheld("between", {"between": 2 * len(pooled)}, at)
+        if parts is None:
+            return None
+        weighted = dict(zip(pooled, pieces(parts.get("between", ()), 2), strict=True))
+        found = []
+        for term, members in compared.items():
+            table: Table = {"term": term, "members": members} | dict.fromkeys(
+                ("q", "tau2", "coef", "variance")
+            )
+            squared = times(self._error(term), self._error(term))
+            if term in spreads:
+                q, tau2 = spreads[term]
+                table |= {"q": figure(q, ONE), "tau2": self.units.variance(term, times(tau2, squared))}
+            weight, moment = weighted.get(term, (0, 0))
+            if weight > 0:
+                common = self.found.theta[self.search.nuisance + term]
+                table["coef"] = self.units.slope(term, common + self._error(term) * moment // weight)
+                table["variance"] = self.units.variance(term, squared * (ONE + spreads[term][1]) // weight)
+            found.append(table)
+        return found
+
+
+def _spread(members: int, weight: int, squares: int, first: int, second: int) -> tuple[int, int]:
+    """Return Q and tau², from the sums of v, v², vb and vb² over estimates b with the precisions v."""
+    if weight <= 0:
+        return 0, 0
+    q, room = max(0, second - first * first // weight), weight - over(squares, weight)
+    return q, over(max(0, q - (members - 1) * ONE), room) if room > least_pivot(weight) else 0

@@ -1,0 +1,69 @@
+"""A statistics plan's methods in words, for its members before they approve it and for its results.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from ledgerfed.protocol.analysis_plan import COX, AnalysisPlan, Regression
+from ledgerfed.protocol.fit_methods import ATT, CLUSTER, COMMON, FIXED, HC0, HC1, RANDOM
+
+_CHOSEN: Final = {
+    FIXED: "an intercept for each member",
+    RANDOM: "a random intercept for each member",
+    HC0: "robust errors by row (HC0)",
+    HC1: "robust errors by row (HC1)",
+    CLUSTER: "robust errors by site",
+}
+
+
+def methods_in_words(fit: Regression) -> Iterator[str]:
+    """Yield a phrase for each method that shapes a regression's coefficients or errors."""
+    methods = fit.methods
+    if fit.family == COX and methods.baseline == COMMON:
+        yield "a common baseline" + f" in each stratum of {' and '.join(methods.strata)}" * bool(
+            methods.strata
+        )
+    elif fit.family == COX:
+        yield f"stratified by {' and '.join(('member', *methods.strata))}"
+    if methods.entry is not None:
+        yield f"delayed entry at {methods.entry}"
+    if fit.offset is not None:
+        yield f"the offset {fit.offset.name}"
+    if fit.weights is not None:
+        yield f"the {'frequency ' * methods.frequencies}weights {fit.weights.name}"
+    if fit.propensity is not None:
+        among = "the treated" if methods.estimand == ATT else "all"
+        yield f"propensity weights (IPTW) for the effect among {among} from {fit.propensity.formula}"
+    yield from (_CHOSEN[one] for one in (methods.site_effects, methods.cov_type) if one in _CHOSEN)
+
+
+def tests_in_words(fit: Regression) -> Iterator[str]:
+    """Yield a phrase for each further table that a regression asks for."""
+    if fit.methods.heterogeneity:
+        names = " and ".join(fit.terms[term].name for term in fit.methods.heterogeneity)
+        yield f"heterogeneity of {names} between sites"
+    if fit.methods.ph_test is not None:
+        yield f"a test of proportional hazards ({fit.methods.ph_test})"
+    if fit.propensity is not None:
+        yield "a balance table"
+
+
+def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
+    """Yield what the methods of a plan without flags ask of a member, besides counts and derivatives."""
+    methods = [fit.methods for fit in plan.regressions]
+    if any(analysis.subset for analysis in plan.analyses):
+        yield "the number of rows that each filter removes"
+    if plan.curves or any(one.needs_life_table for one in methods):
+        yield "a life table whose bins are split until many hold a single time, such as one day"
+    if any(curves.by for curves in plan.curves):
+        yield "observed and expected events by group, for the log-rank test stratified by member"
+    if any(fit.family != COX and fit.methods.site_effects is None for fit in plan.regressions):
+        yield "derivatives with this site's own intercept, to compare a fit with that within sites"
+    if any(one.heterogeneity or one.cov_type == CLUSTER for one in methods):
+        yield "squares of this site's own estimate or gradient, for heterogeneity and errors by site"
+    if any(one.site_effects == RANDOM for one in methods):
+        yield "derivatives of a random intercept, which can show the sites' means if they are few"

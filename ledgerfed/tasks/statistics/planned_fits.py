@@ -1,0 +1,186 @@
+"""Makes a regression of a plan from its `[[analysis]]`, whose keys have statsmodels' and lifelines' names."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from decimal import Context
+from typing import Any, Final
+
+from ledgerfed.data.modalities.labels import listed
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.analysis_plan import (
+    BINOMIAL,
+    COX,
+    GAUSSIAN,
+    MILLION,
+    POISSON,
+    TIME_BINS,
+    Describe,
+    Regression,
+    Term,
+)
+from ledgerfed.protocol.fit_methods import BY_MEMBER, CHOICES, FIXED, HC0, KM, NONROBUST, Methods
+from ledgerfed.tasks.statistics.design import Model, model_of
+from ledgerfed.tasks.statistics.formula import CATEGORY, parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.subsets import narrowed
+from ledgerfed.tasks.statistics.terms import numeric_term
+from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_levels, texts_of
+
+_SHARED: Final = ("offset", "cov_type", "site_effects", "heterogeneity", "propensity", "estimand")
+GLM_KEYS: Final = ("formula", "family", "exposure", "freq_weights", "var_weights", *_SHARED)
+COX_KEYS: Final = ("formula", "event", "strata", "entry", "weights_col", "baseline", "ph_test", *_SHARED)
+WEIGHTS: Final = ("freq_weights", "var_weights", "weights_col")
+_EXAMPLES: Final = {"by": "arm", "time": "days", "event": "dead", "formula": "y ~ age + C(arm)"}
+_LARGEST_OFFSET: Final = 1_000 * MILLION
+Entry = Mapping[str, Any]
+
+
+def regression_of(
+    name: str, entry: Entry, subset: tuple[str, ...], codebook: Codebook, described: Sequence[Describe] | None
+) -> Regression:
+    """Return a regression on the rows that pass the filters; InvalidValueError: the entry has a mistake."""
+    is_cox, narrower = entry["kind"] == COX, narrowed(codebook, subset)
+    family, event = (COX, text_of(entry, "event")) if is_cox else (entry.get("family", GAUSSIAN), None)
+    if not is_cox and not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
+        raise InvalidValueError(f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}')
+    formula = text_of(entry, "formula")
+    model = model_of(formula, family, event, codebook=narrower, described=described)
+    methods, offset = _methods(entry, codebook), _offset(entry, family, narrower)
+    columns = model.columns[methods.site_effects == FIXED :]
+    outcome = model.outcome.term
+    if offset is not None and family == GAUSSIAN:
+        outcome = replace(outcome, low=outcome.low - offset.high, high=outcome.high - offset.low)
+    compared = _compared(entry.get("heterogeneity", False), replace(model, columns=columns))
+    return replace(
+        _plain(name, formula, event, model),
+        outcome=outcome,
+        terms=tuple(column.term for column in columns),
+        subset=subset,
+        methods=replace(methods, heterogeneity=compared),
+        offset=offset,
+        weights=_weights(entry, codebook),
+        propensity=_propensity(text_of(entry, "propensity"), narrower) if "propensity" in entry else None,
+        edges=tuple(sorted({0, *default_edges(outcome.high), outcome.high})) * methods.needs_life_table,
+    )
+
+
+def default_edges(high: int) -> list[int]:
+    """Return inner edges of three digits that are closest at the start, where most are at risk."""
+    rounding = Context(prec=3)
+    edges = (int(rounding.divide(high * step**2, TIME_BINS**2)) for step in range(1, TIME_BINS))
+    return [edge for edge in edges if edge < high]
+
+
+def text_of(entry: Entry, key: str) -> str:
+    """Return the text of a key; InvalidValueError: it has none."""
+    text = entry.get(key)
+    if not isinstance(text, str) or not text:
+        found = "is missing" if text is None else f"is {text!r:.80}"
+        example = {"propensity": "treated ~ age"}.get(key) or _EXAMPLES.get(key, "COLUMN")
+        raise InvalidValueError(f'{key} {found}; write one text, such as {key} = "{example}"')
+    return text
+
+
+def _plain(name: str, formula: str, event: str | None, model: Model) -> Regression:
+    return Regression(
+        name=name,
+        family=model.family,
+        formula=formula,
+        outcome=model.outcome.term,
+        event=event,
+        terms=tuple(column.term for column in model.columns),
+        guards=tuple(guard.name for guard in model.guards),
+        cross_table=tuple(cell.name for cell in model.cross_table),
+    )
+
+
+def _methods(entry: Entry, codebook: Codebook) -> Methods:
+    chosen: dict[str, Any] = {"cov_type": HC0 if "propensity" in entry else NONROBUST}
+    chosen |= {key: entry[key] for key in CHOICES if key in entry}
+    if isinstance(chosen.get("ph_test"), bool):
+        chosen["ph_test"] = KM if chosen["ph_test"] else None
+    effects = chosen.pop("site_effects", None) if entry["kind"] == COX else None
+    if effects and (effects != FIXED or entry.get("baseline", BY_MEMBER) != BY_MEMBER):
+        raise InvalidValueError(
+            f"a Cox model has no intercept, so site_effects = {effects!r:.80} has no use; by default each "
+            'member has its own baseline, and with baseline = "common", cov_type = "cluster" allows for sites'
+        )
+    if "estimand" in entry and "propensity" not in entry:
+        raise InvalidValueError(
+            'estimand chooses the weights of a model; add one as propensity = "treated ~ age"'
+        )
+    strata = texts_of(entry["strata"], "strata", '["sex"]') if "strata" in entry else ()
+    for column in strata:
+        require_levels(find(codebook, column), "strata")
+    start = text_of(entry, "entry") if "entry" in entry else None
+    if start is not None:
+        range_from_zero(find(codebook, start), "an entry")
+    return Methods(**chosen, strata=strata, entry=start, frequencies="freq_weights" in entry)
+
+
+def _offset(entry: Entry, family: str, codebook: Codebook) -> Term | None:
+    if "exposure" in entry and (family != POISSON or "offset" in entry):
+        raise InvalidValueError("exposure is the logarithmic offset of a Poisson model; give offset alone")
+    if "exposure" in entry:
+        factor = parse_factor(f"np.log({spelled_column(text_of(entry, 'exposure'))})")
+    elif "offset" in entry:
+        text = text_of(entry, "offset")
+        factor = parse_factor(spelled_column(text) if text in codebook else text)
+    else:
+        return None
+    if factor.transform == CATEGORY:
+        raise InvalidValueError(f"an offset is a number, and {factor.name} a category; name a column")
+    term = numeric_term(factor.name, (factor,), codebook)
+    if family != GAUSSIAN and max(-term.low, term.high) > _LARGEST_OFFSET:
+        raise InvalidValueError(
+            f"the offset {factor.name} can exceed 1,000, and is on the scale of logarithms; write "
+            f"np.log({factor.name}), or narrow its range"
+        )
+    return term
+
+
+def _weights(entry: Entry, codebook: Codebook) -> Term | None:
+    named = [key for key in (*WEIGHTS, "propensity") if key in entry]
+    if len(named) > 1:
+        raise InvalidValueError(f"{named[0]} and {named[1]} both weight the rows; keep one")
+    for key in {*named} & {*WEIGHTS}:
+        name = text_of(entry, key)
+        return Term(name, 0, range_from_zero(find(codebook, name), "a weight")[1], is_indicator=False)
+    return None
+
+
+def _propensity(formula: str, codebook: Codebook) -> Regression:
+    fit = _plain(
+        "propensity", formula, None, model_of(formula, BINOMIAL, None, codebook=codebook, described=None)
+    )
+    levels = codebook[parse(formula).outcome.column].levels
+    return replace(
+        fit, outcome=replace(fit.outcome, name=f"{fit.outcome.name} = {levels[1] if levels else 1}")
+    )
+
+
+def _compared(given: object, model: Model) -> tuple[int, ...]:
+    """Return the positions of the terms that are named, or that are of a named column alone."""
+    uses = {
+        at: (
+            column.term.name,
+            {*(one.column for one in column.numbers), *(name for name, _ in column.levels)},
+        )
+        for at, column in enumerate(model.columns)
+        if column.numbers or column.levels
+    }
+    if isinstance(given, bool):
+        return tuple(uses) if given else ()
+    found: set[int] = set()
+    for wanted in texts_of(given, "heterogeneity", '["arm"]'):
+        own = {
+            at for at, (name, columns) in uses.items() if {wanted} == columns or name.startswith(f"{wanted}[")
+        }
+        if not (own := {at for at, (name, _) in uses.items() if name == wanted} or own):
+            names = listed([name for name, _ in uses.values()])
+            raise InvalidValueError(
+                f"heterogeneity names {wanted!r:.80}, which is no term; choose among {names}"
+            )
+        found |= own
+    return tuple(sorted(found))
