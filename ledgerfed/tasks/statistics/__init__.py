@@ -5,14 +5,15 @@ The route of a statistics plan. Paths are under this package, or else under ledg
 Under the scheme `sum`, the same rows answer one question after another, and every sum has all members (ADR
 73).
 
-1. The founder's plan and codebook become the basis. A formula is parsed, never evaluated, and each member
-   derives its terms again (`plan_file.py`, `formula.py`, `planning.py`, `protocol/analysis_plan.py`).
+1. The founder's plan and codebook become the basis. Formulas and filters are parsed, never run as code, and
+   each member derives the terms again (`plan_file.py`, `formula.py`, `expressions.py`, `planning.py`,
+   `protocol/analysis_plan.py`). A simulation takes its codebook from the rows (`pooled_plan.py`).
 2. Each member states its size when it asks to join, and the founding copies the sizes into the roster
    (`node/runtime/summing.py`, `membership/declared_sizes.py`).
-3. A site's file becomes rows within the codebook, and a snapshot of them (`site_file.py`, `own_rows.py`).
+3. A site's file becomes a row for each patient, and a snapshot of them (`site_file.py`, `own_rows.py`).
 4. The certified model gives the next question (`consensus/totals/plan.py`).
 5. The rows answer with counts or the derivatives of a likelihood, as bounded integers (`answers.py`,
-   `node/training/answers.py`, `consensus/totals/quantities.py`).
+   `site_model.py`, `node/training/answers.py`, `consensus/totals/quantities.py`).
 6. The journal holds the member to its rows and to the roster. The answer goes into secure aggregation, or is
    published (`node/rounds/secure/cohort.py`, `node/rounds/open_sums.py`).
 7. Validators check each member's bounds, and add up the whole roster (`consensus/secure/entries.py`,

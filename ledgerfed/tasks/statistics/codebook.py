@@ -150,6 +150,8 @@ def uses_in(analysis: Mapping[str, Any], of_all: Sequence[str] = ()) -> dict[str
 def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     """Return a column's entry in the codebook; InvalidValueError: its values do not suit these uses."""
     if Use.EVENT in uses:
+        if [getattr(value, "code", None) for value in column.values] == [0, 1]:  # value labels
+            return _levels(column)
         _require_events(column)
         is_counted = not {Use.CATEGORY, Use.DESCRIBED}.isdisjoint(uses) and _are_no_and_yes(column)
         levels = _levels(column) if is_counted else {}
@@ -243,7 +245,7 @@ def _plain(value: Decimal) -> int | float:
 
 
 def _require_events(column: Column) -> None:
-    texts = {str(value).strip() for value in column.values if value not in (0, 1, "0", "1")}
+    texts = {str(one).strip() for one in column.values if one not in (0, 1, "0", "1")}
     if len(answers_of(texts)) == len(texts):
         return
     if len(column.values) == 2:

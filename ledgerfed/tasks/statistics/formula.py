@@ -108,6 +108,16 @@ def parse_factor(text: str) -> Factor:
     return _Parser(text[: LONGEST + 1]).lone_factor()
 
 
+def without_category(text: str, column: str) -> str | None:
+    """Return a formula without the term C(column); None unless that is its only use, beside other terms."""
+    formula = parse(text)
+    others = [term for term in formula.terms if all(factor.column != column for factor in term)]
+    own = [[factor.transform for factor in term] for term in formula.terms if term not in others]
+    if own != [[CATEGORY]] or not others:
+        return None
+    return f"{formula.outcome.name} ~ {' + '.join(':'.join(one.name for one in term) for term in others)}"
+
+
 def spelled_column(name: str) -> str:
     """Return a column's name as a formula or an expression has it."""
     quote = "'" if '"' in name else '"'

@@ -30,6 +30,8 @@ def lone_level_notes(plan: AnalysisPlan, sites: Mapping[str, Rows]) -> Iterator[
             yield (
                 f"only one member has {variable.name!r} = {some_of(lone)}, so a total by such a level is "
                 "that member's own figure, also under secure aggregation"
+                + '; to adjust for site, use site_effects="fixed"'
+                * (len(lone) > 1 and len(lone) == len(sites))
             )
 
 

@@ -128,7 +128,8 @@ def _derived(name: str, expression: str, entries: Mapping[str, Any], cells: Mapp
         raise InvalidValueError(f"the column {name!r} = {expression} is empty in every row; correct it")
     if found.levels:
         return Column(name, np.array(found.levels, object), [*found.levels])
-    return Column(name, found.numbers, np.unique(found.numbers[~np.isnan(found.numbers)]).tolist())
+    distinct = np.unique(found.numbers[~np.isnan(found.numbers)]).tolist()
+    return Column(name, found.numbers, [int(one) if one.is_integer() else one for one in distinct])
 
 
 def _entry(column: Column, uses: set[Use], analyses: Iterable[Mapping[str, Any]]) -> dict[str, Any]:

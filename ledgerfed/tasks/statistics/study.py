@@ -35,6 +35,7 @@ from ledgerfed.node.simulation.workspace import require_empty, workspace_of
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.options import simulates
 from ledgerfed.protocol.analysis_plan import GAUSSIAN, AnalysisPlan
+from ledgerfed.protocol.fit_methods import FIXED
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.small_federation import caveats
@@ -43,6 +44,7 @@ from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import is_missing
 from ledgerfed.tasks.statistics.derived_columns import as_entry
+from ledgerfed.tasks.statistics.formula import without_category
 from ledgerfed.tasks.statistics.options import GROUPS, Controls
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
 from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
@@ -205,7 +207,7 @@ class Study(Controls):
             cov_type: "nonrobust"; robust by row, "HC0" (the default with a propensity) or "HC1"; or by site,
                 "cluster".
         """
-        keys = {
+        keys: dict[str, Any] = {
             "offset": offset,
             "exposure": exposure,
             "freq_weights": freq_weights,
@@ -217,9 +219,18 @@ class Study(Controls):
             "estimand": estimand,
             "cov_type": cov_type,
         }
-        found = self._run(
-            "glm", name, formula=formula, family=family, **keys, heterogeneity=heterogeneity, subset=subset
+        keys |= {"formula": formula, "family": family, "heterogeneity": heterogeneity, "subset": subset}
+        rest = without_category(formula, self._table.members.name) if site_effects is None else None
+        try:
+            return cast("RegressionResult", self._run("glm", name, **keys))
+        except (FitError, InvalidValueError):
+            if rest is None:
+                raise
+        note = (
+            f"{self._table.members.name!r} has too many or too small sites for a term each, so it is "
+            f'taken for site_effects="{FIXED}", whose intercepts stay hidden'
         )
+        found = self._run("glm", name, note, **keys | {"formula": rest, "site_effects": FIXED})
         return cast("RegressionResult", found)
 
     def cox(
@@ -273,13 +284,13 @@ class Study(Controls):
         controls = {key: getattr(self, key) for key in CONTROLS}
         return pooled_plan(self._table, WrittenPlan(columns=self._columns, analysis=analyses, **controls))
 
-    def _run(self, kind: str, name: str | None, /, **keys: Any) -> StatisticsResult:
+    def _run(self, kind: str, name: str | None, /, *notes: str, **keys: Any) -> StatisticsResult:
         analysis = {"name": kind if name is None else name, "kind": kind, **_given(keys)}
         pooled = self._planned([analysis])
         if absent := [*pooled.absent_levels()]:
             analysis["subset"] = [*filters_of((), analysis), *absent]
             pooled = self._planned([analysis])
-        result = self._result(pooled, self._workspace(kind))
+        result = self._result(pooled, self._workspace(kind), notes)
         if name is None:
             names = (kind if k == 1 else f"{kind}-{k}" for k in count(1))
             name = next(
@@ -292,7 +303,7 @@ class Study(Controls):
             warn(["the fit has not fully converged; its `notes` say more"])
         return result
 
-    def _result(self, pooled: PooledPlan, workspace: Path | None) -> StatisticsResult:
+    def _result(self, pooled: PooledPlan, workspace: Path | None, said: Sequence[str]) -> StatisticsResult:
         plan, rows = pooled.plan, pooled.rows
         sites = {name: rows[own] for name, own in self._members.items()}
         secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
@@ -313,7 +324,14 @@ class Study(Controls):
         if shown.rows and shown.rows_used is not None:
             self._rows_used[shown.title] = shown.rows_used
         of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
-        notes = (*rows.notes, *shown.notes, *of_levels, *_note_on(pooled.guessed), *caveats(run.config))
+        notes = (
+            *said,
+            *rows.notes,
+            *shown.notes,
+            *of_levels,
+            *_note_on(pooled.guessed),
+            *caveats(run.config),
+        )
         shown = replace(shown, notes=notes)
         simulated = Simulated(self.members, played.decided)
         return result_of(shown, codebook=pooled.written.columns, workspace=workspace, simulated=simulated)

@@ -157,8 +157,7 @@ class MultiCentreStatistics(SummingTask):
         return data_use(read_plan(config.basis))
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
-        del config
-        found = table_patients(site.source, id_headings(site.source))
+        found = table_patients(site.source, id_headings(site.source, read_plan(config.basis)))
         kept = compress(found.names, ~read_record(site.home).withdrawn.among(found.names))
         return replace(found, names=frozenset(kept))
 
