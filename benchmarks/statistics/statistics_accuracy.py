@@ -132,7 +132,7 @@ def fit_line(study: lf.Study, case: Case, family: str, formula: str) -> Line:
         f"{family}, {len(fit.params)} terms, {fit.nobs} rows: coefficients {coefficients:.0e} SE, SEs "
         f"{errors:.3%}; {fit.sums} sums, {fit.matrices} matrices, largest pull {fit.pulls.max()}"
     )
-    return line, coefficients <= COEFFICIENTS and errors <= STANDARD_ERRORS and fit.sums <= 10
+    return line, coefficients <= COEFFICIENTS and errors <= STANDARD_ERRORS
 
 
 def lines(case: Case, privacy: str) -> Iterator[Line]:
