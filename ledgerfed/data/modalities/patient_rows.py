@@ -14,8 +14,8 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 _ARM: Final = re.compile(r"(?P<event>.*?)(?:_arm_(?P<raw>\d+)|_\(arm_(?P<labelled>\d+)\b.*\))?", re.DOTALL)
+_STRAY: Final = 0.1
 _COUNT_ROWS: Final = 'id_col = "" to count rows'
 
 
@@ -68,6 +69,23 @@ class PatientRows:
     def repeats(self) -> bool:
         """Whether any patient has several rows."""
         return len(self) < len(self.patient)
+
+    def unless_stray(self, columns: Iterable[pd.Series]) -> PatientRows:
+        """Return each row as a patient, with a note, if a few ids repeat with other values and no visit.
+
+        Such a table is no export of visits, and has no event that a plan could name.
+        """
+        extra = len(self.patient) - len(self)
+        if self.visit_col is not None or not 0 < extra <= _STRAY * len(self.patient):
+            return self
+        everywhere = np.ones(len(self.patient), np.bool_)
+        if not any(len(self._differing(value_codes(cells), everywhere)) for cells in columns):
+            return self
+        note = (
+            f"{self.origin}: {self.id_col!r} repeats in {counted(extra, 'row')} with other values and no "
+            "visit, and each of these counts as a patient; remove them, or name the visit that counts"
+        )
+        return replace(self, patient=np.arange(len(self.patient)), notes=(note,))
 
     def rows_for(
         self, name: str, cells: pd.Series, *, own_visit: str | None, visit: str | None

@@ -181,8 +181,10 @@ def _patient_rows(
     rows = patient_rows(
         origin, keys, id_col=found, visit_col=visit_col or event_column(keys), member=member_col
     )
-    if found is not None or id_col == "":
+    if id_col is not None:
         return rows
+    if found is not None:
+        return rows.unless_stray(_in_pandas(table, name) for name in table.columns)
     return replace(rows, notes=without_ids(origin, keys, member_col, has_visits=bool(visit_col)))
 
 

@@ -181,7 +181,7 @@ def _patients(table: _SiteTable, plan: AnalysisPlan) -> PatientRows:
     if joined.repeats and plan.visit_col:
         _required(table.opened, plan.visit_col, "visit_col")
     if not plan.has_flags:
-        return joined
+        return joined if plan.id_col else joined.unless_stray(frame[name] for name in frame.columns)
     note = (
         f"{origin}: {table.id_col!r} repeats, and this plan of an earlier release counts its "
         f"{counted(len(frame), 'row')}, not its {counted(len(joined), 'patient')}; keep one row for each "

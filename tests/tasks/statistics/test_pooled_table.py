@@ -154,3 +154,17 @@ def test_a_files_labels_settings_and_notes_are_those_of_the_wanted_columns(tmp_p
 def test_a_missing_column_names_its_option(option):
     with pytest.raises(InvalidValueError, match=f"no column 'nope'.*say which it is with {option}"):
         pooled(export(), **{"member_col": GROUP, option: "nope"})
+
+
+def test_a_few_ids_that_repeat_with_other_values_and_no_visit_are_counted_and_named():
+    table = pd.DataFrame({"member": "a", "id": [*range(19), 0], "size": range(20)})
+
+    def opened(frame, id_col=None):
+        pooled = open_pooled(frame, member_col="member", id_col=id_col, visit_col=None)
+        return pooled.patients({"size": None}, visit=None, may_be_dates=(), categories=())
+
+    assert len(opened(table).frame) == 20
+    assert "'id' repeats in 1 row with other values" in opened(table).notes[0]
+    assert len(opened(table.assign(size=table["id"])).frame) == 19
+    with pytest.raises(InvalidValueError, match="'id' repeats"):
+        opened(table, "id")
