@@ -2296,6 +2296,19 @@ def asked(step, quantities, numbers=()):
     return {"step": step, "quantities": keyed, "numbers": [str(number) for number in numbers]}
 
 
+def fine_figure(value, factor=1):
+    return as_figure(Fraction(value, FINE) * factor)
+
+
+def spread(kind, size):
+    """Return a quantity to each of whose numbers a row can add 1."""
+    return kind, size, isqrt(size) + 1
+
+
+def column_sums(lines):
+    return [*map(sum, zip(*lines, strict=True))]
+
+
 def codebook_entry(plan, name):
     return {variable["name"]: variable for variable in plan["variables"]}[name]
 
@@ -2378,10 +2391,62 @@ class DescribedColumn:
             rank, cell = rank - counts[cell], cell + 1
         return self.edges[cell] + (self.edges[cell + 1] - self.edges[cell]) * rank / counts[cell]
 
+    def needed_values(self, lines, off_grid):
+        """Return the values of each needed bin, in millionths; None if the column is no score."""
+        if 0 not in off_grid:
+            return None
+        grid, ends = (10**6, 500_000, 100_000)[off_grid.index(0)], [int(x * 10**6) for x in self.edges]
+        ends[-1] += 1
+        needed = {
+            bisect_right([*accumulate(line)], ((sum(line) - 1) * q + up) // 4)
+            for line in filter(any, lines)
+            for q in (1, 2, 3)
+            for up in (0, 3)
+        }
+        values = {k: range(-(-ends[k] // grid) * grid, ends[k + 1], grid)[:37] for k in sorted(needed)}
+        is_score = all(values.values()) and sum(len(own) for own in values.values() if own[1:]) <= 36
+        return values if is_score else None
+
+
+def quartiles_of_score(counts, values, tallies):
+    """Return a group's quartiles; `tallies` has its rows with each value, for the bins that have several."""
+
+    def at(rank):
+        k = bisect_right([*accumulate(counts)], rank)
+        return values[k][bisect_right([*accumulate(tallies.get(k, []))], rank - sum(counts[:k]))]
+
+    def quartile(rank, rest):
+        return as_figure((at(rank) + Fraction(rest, 4) * (at(rank + bool(rest)) - at(rank))) * MILLIONTH)
+
+    return [quartile(*divmod((sum(counts) - 1) * q, 4)) for q in (1, 2, 3)] if any(counts) else None
+
+
+def exact_quartiles(columns, shown, off_grid, groups):
+    numeric = [j for j, column in enumerate(columns) if column.is_numeric]
+    found = zip(numeric, chunks(off_grid, 3), strict=True)
+    found = {j: columns[j].needed_values(shown[j]["counts"], own) for j, own in found}
+    scores = {j: values for j, values in found.items() if values is not None}
+    wanted = [(j, k, own) for j, values in scores.items() for k, own in values.items() if own[1:]]
+    tallies = {j: [{} for _ in range(groups + 1)] for j in scores}
+    if numbers := [number for j, _, own in wanted for value in own for number in (j, value)]:
+        quantity = "count", groups * len(numbers) // 2, isqrt(len(scores)) + 1
+        (totals,), _ = yield asked("values", [quantity], numbers)
+        rest = ([*line, sum(line)] for line in chunks(totals, groups))
+        for j, k, own in wanted:
+            for group, tally in enumerate(zip(*islice(rest, len(own)), strict=True)):
+                ends_if(min(tally) < 0 or sum(tally) != shown[j]["counts"][group][k], "inconsistent")
+                tallies[j][group][k] = tally
+    for j, values in scores.items():
+        lines = zip(shown[j]["counts"], tallies[j], strict=True)
+        shown[j].update(is_exact=True, quartiles=[quartiles_of_score(n, values, own) for n, own in lines])
+
 
 def table_one(plan, analysis, table):
     names = group_names(plan, analysis["by"])
     variables = [codebook_entry(plan, name) for name in analysis["columns"]]
+    variables = [
+        one | {"low": None} if one["name"] in analysis.get("categorical", []) else one for one in variables
+    ]
     places = [1] + [len(one["levels"]) if one["low"] is None else 63 for one in variables]
     flags = [None] * len(places)
     if "round_to" not in plan:
@@ -2392,11 +2457,150 @@ def table_one(plan, analysis, table):
     wanted = [column.quantities(len(names)) for column in columns]
     numbers = [number for column in columns for number in (column.cells, *column.cell_of)]
     quantities = [("count", len(names) + 1, 1), *(one for own in wanted for one in own)]
+    grids = 3 * sum(column.is_numeric for column in columns) * ("round_to" in plan)
+    quantities += [spread("count", grids)] * bool(grids)
     ((*sizes, left_out), *totals), _ = yield asked("counts", quantities, numbers)
     ends_if(min(sizes) < 0 or left_out < 0, "inconsistent")
     rest = iter(totals)
     shown = [one.table([next(rest) for _ in own], sizes) for one, own in zip(columns, wanted, strict=True)]
+    if grids:
+        ends_if(min(totals[-1]) < 0, "inconsistent")
+        yield from exact_quartiles(columns, shown, totals[-1], len(names))
     table.update(rows=sum(sizes), left_out=left_out, groups=[*sizes, sum(sizes)], columns=shown)
+
+
+def life_counts(step, spans, groups, has_entry, more=()):
+    """Return each span's (d, c, d', c', e, e') by group, and the totals of `more` quantities."""
+    width = 6 if has_entry else 4
+    quantity, numbers = (
+        ("count", width * groups * len(spans), 1 + has_entry),
+        [x for span in spans for x in span],
+    )
+    (totals, *rest), _ = yield asked(step, [quantity, *more], numbers)
+    ends_if(min(totals) < 0, "inconsistent")
+    return chunks([(*own, 0, 0)[:6] for own in chunks(totals, width)], groups), rest
+
+
+def at_risk_in(cells):
+    """Return each cell's n by group; a cell is (a, b, whether it is tied, its counts by group)."""
+    leaving = ([sum(own[:4]) - sum(own[4:]) for own in cell[3]] for cell in reversed(cells))
+    return [*accumulate(leaving, lambda *two: column_sums(two))][::-1]
+
+
+def doubts_of(cells):
+    root = max(1, isqrt(sum(own[0] + own[2] for cell in cells for own in cell[3])))
+    survival = [FINE] * len(cells[0][3])
+    for (a, b, _, counts), at_risk in zip(cells, at_risk_in(cells), strict=True):
+        d, c, _, _, e, _ = column_sums(counts)
+        doubt, is_central = FINE * d * (d + c + e - 1) // (64 * max(10, sum(at_risk)) * root), False
+        for k, (n, (d, c, last, _, e, _)) in enumerate(zip(at_risk, counts, strict=True)):
+            before, x = survival[k], max(1, n + e, d + last)
+            doubt += before * d * (c + e) // max(10, n - c) ** 2
+            survival[k] = before * (x - d - last) // x
+            is_central |= d != 0 and 4 * before > FINE and 4 * survival[k] < 3 * FINE
+        yield doubt + is_central * FINE * (b - a) // (64 * max(1, b))
+
+
+def parts_of(a, b, most):
+    steps = (digit * 10**power for power in count() for digit in (1, 2, 5))
+    step = next(step for step in steps if (b - 1) // step - a // step < most)
+    return [*pairwise([a, *range(a // step * step + step, b, step), b])]
+
+
+def life_table(edges, groups, has_entry, more=()):
+    """Return the cells after all splits, and the totals of `more`, whose first is a count."""
+
+    def kinds(lines):
+        return [(d + last, c + end, e + late) for d, c, last, end, e, late in map(column_sums, lines)]
+
+    def inside(counts):
+        return sum(own[0] + own[1] for own in counts)
+
+    spans = [*pairwise([-1, *map(int, edges)])]
+    counts, rest = yield from life_counts("life", spans, groups, has_entry, more)
+    ends_if(rest and rest[0][0] < 0, "inconsistent")
+    cells = [(*span, False, own) for span, own in zip(spans, counts, strict=True)]
+    for _ in range(4):
+        doubts = [*doubts_of(cells)]
+        doubted = [k for k, (a, b, *_) in enumerate(cells) if b - a > 1 and doubts[k] > FINE >> 11]
+        if not (chosen := sorted(sorted(doubted, key=lambda k: -doubts[k])[:20])):
+            break
+        parts = {k: parts_of(*cells[k][:2], min(80 // len(chosen), 12)) for k in chosen}
+        spans = [span for own in parts.values() for span in own]
+        counts, _ = yield from life_counts("split", spans, groups, has_entry)
+        for k in reversed(chosen):
+            whole, own = cells[k][3], [counts.pop() for _ in parts[k]][::-1]
+            ends_if(kinds(zip(*own, strict=True)) != kinds(zip(whole)), "inconsistent")
+            pairs = zip(parts[k], own, strict=True)
+            cells[k : k + 1] = [(*span, inside(one) == inside(whole) > 1, one) for span, one in pairs]
+    return cells, rest
+
+
+def blocks_of_life(cells):
+    """Yield each block's start and end, whether it is tied, and its (n, d, c) by group."""
+    for (a, b, is_tied, counts), at_risk in zip(cells, at_risk_in(cells), strict=True):
+        pairs = [*zip(at_risk, counts, strict=True)]
+        yield a, b, is_tied, [(n, *own[:2]) for n, own in pairs]
+        yield b, b, True, [(n - own[0] - own[1], *own[2:4]) for n, own in pairs]
+
+
+def curve_of(bins, group):
+    """Return a group's entries of the table, from the blocks of each bin."""
+    keys = "at_risk", "at_end", "events", "censored", "survival", "greenwood", "steps"
+    curve, survival, total, figures = {key: [] for key in keys}, FINE, 0, [as_figure(1), as_figure(0)]
+    for blocks in bins:
+        for start, end, is_tied, counts in blocks:
+            n, d, c = counts[group]
+            if d:
+                x = 2 * n - (0 if is_tied else c)
+                survival = survival * (x - 2 * d) // x
+                total += 4 * d * FINE // (x * (x - 2 * d)) if x != 2 * d else 0
+                figures = [fine_figure(survival), fine_figure(total) if survival else None]
+                times = (as_figure(time * MILLIONTH) for time in (max(0, start), end))
+                curve["steps"].append([*times, 1 if is_tied else d, *figures])
+        n, d, c = zip(*(block[3][group] for block in blocks), strict=True)
+        for key, value in zip(keys, [n[0], n[-1], sum(d), sum(c), *figures * bool(n[0])], strict=False):
+            curve[key].append(value)
+    return curve
+
+
+def pooled_log_rank(blocks, groups):
+    excess, variance = [0] * groups, dict.fromkeys(upper_pairs(groups), 0)
+    for _, _, is_tied, counts in blocks:
+        rows, events, _ = column_sums(counts)
+        if events and rows > 1:
+            x = [n if is_tied else events * (2 * n - c - d) + d for n, d, c in counts]
+            whole, (above, below) = sum(x), (rows - events, rows - 1) if is_tied else (1, 1)
+            for i, j in variance:
+                share = x[i] * (whole * (i == j) - x[j])
+                variance[i, j] += FINE * events * above * share // (below * whole**2)
+            for i, (_, d, _) in enumerate(counts):
+                excess[i] += FINE * d - FINE * events * x[i] // whole
+    return excess, variance
+
+
+def compared_groups(excess, variance):
+    test = score_test(excess, variance, [j for j in range(len(excess)) if variance[j, j] > 0][:-1])
+    return test if test["df"] else test | {"chi2": None}
+
+
+def survival_curves(plan, analysis, table):
+    groups, edges = len(group_names(plan, analysis["by"])), [*map(int, analysis["edges"])]
+    more = [("count", 1, 1), ("real", groups, 2), ("real", triangular(groups), 1)]
+    cells, ((left_out,), excess, variance) = yield from life_table(edges, groups, False, more)
+    blocks = [*blocks_of_life(cells)]
+    bins = [[*own] for _, own in groupby(blocks, lambda block: max(1, bisect_right(edges, block[1] - 1)))]
+    curves, times = [curve_of(bins, k) for k in range(groups)], [as_figure(x * MILLIONTH) for x in edges]
+    table.update(
+        {key: [curve[key] for curve in curves] for key in curves[0]},
+        rows=column_sums(blocks[0][3])[0],
+        left_out=left_out,
+        common=times,
+        edges=[times] * groups,
+        beyond=[0] * groups,
+        stratified=compared_groups(fine(excess), symmetric(fine(variance))),
+        **compared_groups(*pooled_log_rank(blocks, groups)),
+    )
 
 
 def kaplan_meier(at_risk, cells):
@@ -2429,7 +2633,7 @@ def log_rank(exposed, events):
     inverse, failed = swept_inverse(variance, free)
     if not free or failed is not None:
         return None
-    return as_figure(Fraction(max(0, fine_dot(excess, fine_times(inverse, excess))), FINE))
+    return fine_figure(max(0, fine_form(inverse, excess)))
 
 
 def first_end(passing, cut):
@@ -2477,11 +2681,9 @@ def flagged_cuts(plan, analysis, names, bins):
     return common, found
 
 
-def survival_curves(plan, analysis, table):
+def curves_with_flags(plan, analysis, table):
     names, bins = group_names(plan, analysis["by"]), len(analysis["edges"]) - 1
-    common, found = range(bins + 1), [range(bins + 1)] * len(names)
-    if "round_to" not in plan:
-        common, found = yield from flagged_cuts(plan, analysis, names, bins)
+    common, found = yield from flagged_cuts(plan, analysis, names, bins)
     shared = [[cut for cut in common if cut <= cuts[-1]] for cuts in found]
     cells, common_cells = (sum(len(cuts) - 1 for cuts in lists) for lists in (found, shared))
     quantities = [("count", size, 1) for size in (4 * cells, common_cells, len(names), 1)]
@@ -2525,9 +2727,22 @@ def upper_pairs(d):
     return [(i, j) for i in range(d) for j in range(i, d)]
 
 
-def fine_triangle(totals, d):
-    """Return a symmetric matrix as its upper triangle: a mapping from (i, j) with i <= j."""
-    return {pair: total << 64 for pair, total in zip(upper_pairs(d), totals, strict=True)}
+def triangular(d):
+    return d * (d + 1) // 2
+
+
+def fine(totals, scale=FINE):
+    """Return decoded reals with 128 places, times a scale."""
+    return [total * scale >> 64 for total in totals]
+
+
+def symmetric(values):
+    """Return a symmetric matrix from its upper triangle, as a mapping from (i, j) with i <= j."""
+    return dict(zip(upper_pairs(isqrt(2 * len(values))), values, strict=True))
+
+
+def part_of(matrix, columns):
+    return {(i, j): matrix[columns[i], columns[j]] for i, j in upper_pairs(len(columns))}
 
 
 def line_of(matrix, k, d):
@@ -2540,6 +2755,10 @@ def fine_dot(left, right):
 
 def fine_times(matrix, vector):
     return [fine_dot(line_of(matrix, k, len(vector)), vector) for k in range(len(vector))]
+
+
+def fine_form(matrix, vector):
+    return fine_dot(vector, fine_times(matrix, vector))
 
 
 def fine_root(value):
@@ -2567,6 +2786,20 @@ def swept_inverse(matrix, d):
     return {pair: -value for pair, value in now.items()}, None
 
 
+def partial_inverse(matrix, columns):
+    """Return which of these columns are kept, and their inverse."""
+    kept = [*columns]
+    while (found := swept_inverse(part_of(matrix, kept), len(kept)))[0] is None:
+        del kept[found[1]]
+    return kept, found[0]
+
+
+def score_test(excess, variance, columns):
+    kept, inverse = partial_inverse(variance, columns)
+    statistic = max(0, fine_form(inverse, [excess[j] for j in kept]))
+    return {"chi2": fine_figure(statistic), "df": len(kept)}
+
+
 def bfgs(inverse, s, y):
     if (c := fine_dot(y, s)) <= 0:
         return inverse
@@ -2578,125 +2811,291 @@ def bfgs(inverse, s, y):
     }
 
 
-class Regressed:
-    """One regression. Its point is `theta`, `gradient` and `inverse`; it writes into `table` as it goes."""
+def new_table(analysis, kind):
+    return {
+        "name": analysis["name"],
+        "kind": kind,
+        "status": "done",
+        "about": "",
+        "rows": None,
+        "left_out": None,
+    }
 
-    def __init__(self, plan, analysis, table):
-        self.plan, self.analysis, self.table = plan, analysis, table
+
+def length_of(term):
+    return 2 * 10**6 if term["is_indicator"] else int(term["high"]) - int(term["low"])
+
+
+def twice_the_middle(term):
+    return 0 if term["is_indicator"] else int(term["high"]) + int(term["low"])
+
+
+def shifted(values):
+    return [value >> 64 for value in values]
+
+
+class Regressed:
+    """One regression. Its point is `theta`, `gradient` and `inverse`; it writes into `table` as it goes.
+
+    `theta` has the `bins` of a common baseline, the d terms, and the k variances of a random intercept.
+    """
+
+    def __init__(self, plan, analysis, table, prefix=""):
+        self.plan, self.analysis, self.table, self.prefix = plan, analysis, table, prefix
         self.family, self.terms, self.d = analysis["family"], analysis["terms"], len(analysis["terms"])
         self.names, self.r = [term["name"] for term in self.terms], isqrt(self.d) + 1
-        self.most = max(1, -(-int(analysis["outcome"]["high"]) // 10**6))
-        self.theta, self.gradient, self.inverse, self.units = [0] * self.d, None, None, None
-        self.is_exact, self.dispersion, self.events, self.weight = False, FINE, None, None
-        self.has_flags = "round_to" not in plan
+        self.methods, self.has_flags = analysis.get("methods", {}), "round_to" not in plan
+        self.effects, self.errors = self.methods.get("site_effects"), self.methods.get("cov_type")
+        self.is_common, self.least = self.methods.get("baseline") == "common", plan.get("min_sites", 4)
+        self.is_weighted = "weights" in analysis or "propensity" in analysis
+        self.has_intercept = self.family != "cox" and self.effects != "fixed"
+        self.most = max(1, -(-int(analysis["outcome"]["high"]) // 10**6)) if self.family == "poisson" else 1
+        self.bins, self.k = 0, (self.effects == "random") * (1 + (self.family == "gaussian"))
+        self.context, self.t, self.is_exact, self.events = [], 0, False, None
+        self.dispersion = self.scale = self.mean_weight = FINE
         table.update(family=self.family, terms=self.names, sums=0, matrices=0)
 
-    def taken(self):
-        """Return the sums since the first matrix, and how many more there may be."""
-        t = self.table["sums"] - (2 if self.has_flags else 1)
-        return t, (7 if self.has_flags else 9) - t
+    @property
+    def left(self):
+        return (7 if self.has_flags else 19) - self.t
 
-    def ask(self, step, quantities, numbers=()):
+    def about(self, j):
+        return self.names[max(0, j - self.bins)] if j < self.bins + self.d else "the variance between members"
+
+    def ask(self, step, quantities, numbers=(), has_triangle=False):
+        """Return the totals, of which reals have 128 places; those of a point are scaled."""
+        self.t += 1
         self.table["sums"] += 1
-        self.table["matrices"] += step in ("first", "products", "start", "matrix")
-        return (yield asked(step, quantities, [number >> 64 for number in numbers]))
+        self.table["matrices"] += has_triangle or step in ("first", "products", "start", "matrix", "mixed")
+        values, self.votes = yield asked(self.prefix + step, quantities, [*self.context, *numbers])
+        scale = self.scale if step in ("start", "gradient", "matrix") else FINE
+        pairs = zip(quantities, values, strict=True)
+        return [fine(own, scale) if kind == "real" else own for (kind, *_), own in pairs]
 
-    def derivatives(self, step, theta, term=0):
-        """Return the gradient at `theta`, and the further totals of a `matrix`."""
-        ends_if(any(abs(value) >= FINE * 2**32 for value in theta), "no-convergence", self.names[term])
-        (gradient, *more), _ = yield from self.ask(
-            step, self.of_matrix()[: 3 if step == "matrix" else 1], theta
-        )
-        return [total << 64 for total in gradient], more
+    def scaled(self, values):
+        return [value * self.scale // FINE for value in values]
 
     def of_matrix(self):
-        d, r, entries = self.d, self.r, len(upper_pairs(self.d))
+        d, r, most, entries = self.d, self.r, self.most, triangular(self.d)
+        if self.is_common:
+            size, bound = self.bins + d, 256 * (d + 1)
+            return [("real", size, bound), ("real", triangular(size), bound), ("count", 1, 1)]
+        if self.effects == "fixed":
+            return [("real", d, 2 * most * r), ("real", entries, most * d)]
         return {
             "binomial": [("real", d, r), ("real", entries, d)],
-            "poisson": [
-                ("real", d, 17 * self.most * r),
-                ("real", entries, 16 * self.most * d),
-                ("flag", 1, 1),
-            ],
+            "poisson": [("real", d, 17 * most * r), ("real", entries, 16 * most * d), ("flag", 1, 1)],
             "cox": [("real", d, 2 * r), ("real", entries, d), ("count", 1, 1)],
         }[self.family]
 
     def invert(self, matrix):
-        self.inverse, failed = swept_inverse(matrix, self.d)
+        self.inverse, failed = swept_inverse(matrix, self.bins + self.d)
         if failed is not None:
-            raise Ended("collinear" if self.taken()[0] == 0 else "no-convergence", self.names[failed])
+            raise Ended("no-convergence" if self.t else "collinear", self.about(failed))
 
-    def settle(self, theta, gradient, more):
-        """Take the point of a `matrix`."""
-        self.invert(fine_triangle(more[0], self.d))
-        self.theta, self.gradient = theta, gradient
-        self.is_exact = self.taken()[0] > 0 and not (self.family == "poisson" and more[1][0])
+    def derivatives(self, theta, has_matrix=True, term=0):
+        """Return the gradient at `theta`, the inverse or else the column to blame, and if it is exact."""
+        ends_if(any(abs(value) >= FINE * 2**32 for value in theta), "no-convergence", self.about(term))
+        if self.k:
+            return (yield from self.mixed(theta))
+        if not has_matrix:
+            (gradient,) = yield from self.ask("gradient", self.of_matrix()[:1], shifted(theta))
+            return gradient, None, None, False
+        gradient, matrix, *held = yield from self.ask("matrix", self.of_matrix(), shifted(theta))
+        is_held = (self.family == "poisson" or self.is_common) and any(map(any, held))
+        return gradient, *swept_inverse(symmetric(matrix), len(theta)), not is_held
+
+    def mixed(self, theta):
+        d, k, v = self.d, self.k, max(0, theta[-1])
+        u = max(FINE >> 56, theta[d]) if k == 2 else FINE
+        a = [fine_root(u)] * d + [u] * (k - 1) + [v + max(FINE >> 56, u * FINE // self.weight)]
+        bound = (d + k) * (1024 + 16 * self.most * (self.family == "poisson"))
+        sizes = [d + k, triangular(d + k), triangular(k)] + [triangular(d)] * (k - 1)
+        quantities = [*(("real", size, bound) for size in sizes), ("count", 1, 1)]
+        g, *triangles, (held,) = yield from self.ask("mixed", quantities, shifted(theta + a))
+        observed, expected, *restricted = map(symmetric, triangles)
+        (of_terms, failed), (of_variances, _) = swept_inverse(observed, d), swept_inverse(expected, k)
+        if None in (of_terms, of_variances):
+            return [0] * (d + k), None, d if failed is None else failed, False
+        z = v * FINE // a[-1]
+        for matrix in restricted:
+            trace = sum(fine_dot(line_of(of_terms, j, d), line_of(matrix, j, d)) for j in range(d))
+            g[d] += (d * FINE - trace * z // FINE) // 2
+            g[-1] += trace // 2
+        inverse = (
+            dict.fromkeys(observed, 0) | of_terms | {(i + d, j + d): x for (i, j), x in of_variances.items()}
+        )
+        if z > FINE >> 32 and fine_form(of_variances, g[d:]) < FINE:
+            whole, _ = swept_inverse(observed, d + k)
+            inverse = whole if whole and z + fine_times(whole, g)[-1] > 0 else inverse
+        g[-1] += max(0, -z - fine_times(inverse, g)[-1]) * FINE // inverse[d + k - 1, d + k - 1]
+        inverse = {(i, j): a[i] * a[j] * value >> 256 for (i, j), value in inverse.items()}
+        return [g[j] * FINE // a[j] for j in range(d + k)], inverse, None, not held
+
+    def settle(self, theta, gradient, inverse, failed, is_exact):
+        if failed is not None:
+            raise Ended("no-convergence", self.about(failed))
+        self.theta, self.gradient, self.inverse, self.is_exact = theta, gradient, inverse, is_exact
 
     def step(self):
         """Return the step, its decrement, reach, move and stride as fractions, and its term."""
         s = fine_times(self.inverse, self.gradient)
-        moves, partial = ([abs(s[j]) * units[j] // FINE for j in range(self.d)] for units in self.units)
-        term, decrement = max(range(self.d), key=moves.__getitem__), fine_dot(self.gradient, s)
+        moves, partial = ([abs(x) * own.get(j, 0) // FINE for j, x in enumerate(s)] for own in self.units)
+        term, decrement = moves.index(max(moves)), fine_dot(self.gradient, s)
         stride = max(*partial, fine_root(decrement * FINE // (4 * self.weight)))
         sizes = decrement, sum(map(abs, s)), moves[term], min(stride, moves[term])
         return s, *(Fraction(size, FINE) for size in sizes), term
 
+    def slopes(self):
+        """Return the places of the slopes in `theta`."""
+        return range(self.bins + self.has_intercept, self.bins + self.d)
+
     def set_units(self, variances, weight):
-        self.units, self.weight = ([], []), weight
-        for j, variance in enumerate(variances):
-            is_slope = j > 0 or self.family == "cox"
-            unit = is_slope * (FINE if self.terms[j]["is_indicator"] else fine_root(variance))
-            inflation = variance * weight * self.inverse[j, j] >> 256
-            self.units[0].append(unit)
-            self.units[1].append(min(unit, 2 * unit * FINE // max(1, fine_root(inflation))))
+        self.units, self.weight = ({}, {}), weight
+        for j in self.slopes():
+            unit = FINE if self.terms[j - self.bins]["is_indicator"] else fine_root(variances[j])
+            inflation = variances[j] * weight * self.inverse[j, j] >> 256
+            self.units[0][j] = unit
+            self.units[1][j] = 2 * unit * FINE // max(2 * FINE, fine_root(inflation))
 
     def steps(self):
-        guards, d, is_cox = self.analysis["guards"], self.d, self.family == "cox"
-        first = self.of_matrix() if is_cox else [("real", len(upper_pairs(d + 1)), d + 1)]
+        if "propensity" in self.analysis:
+            yield from self.weigh_by_propensity()
+        if self.is_common or self.methods.get("ph_test") == "km":
+            yield from self.open_life_table()
+        yield from self.fit()
         if self.has_flags:
-            flags = [("flag", len(guards), max(1, self.plan["min_cell"]))] if guards else []
-            values, _ = yield from self.ask("guards", [*flags, ("count", 2, 1)])
-            cells, (n, left_out) = values[0] if guards else [], values[-1]
+            pulls = ("pull", len(self.slopes()), 1)
+            (totals,) = yield from self.ask("pull", [pulls], self.influence())
+            rest = as_figure(Fraction(max(map(abs, totals)), 1 << 64))
+            found = {"pulls": [own[0] if own else 0 for own in self.votes], "unexplained": rest}
         else:
-            size = len(guards) + len(self.analysis.get("cross_table", [])) + 2
-            counts = ("count", size, isqrt(size) + 1)
-            (*values, (*cells, n, left_out)), _ = yield from self.ask(
-                "first", [*first, counts], self.theta * is_cox
-            )
-        ends_if(min(*cells, n, left_out) < 0, "inconsistent")
-        self.table.update(rows=n, left_out=left_out, **{} if self.has_flags else {"cells": cells})
-        for k, guard in enumerate(guards):
-            ends_if(not cells[k], "too-few", guard)
-        ends_if(n <= d or n < self.plan["rows_per_column"] * d, "too-many-columns")
+            found = yield from Closing(self).steps()
+            found["influence"] = [*map(str, self.context + self.influence())]
+        self.table.update({"covariance": self.covariance()} | found)
+
+    def weigh_by_propensity(self):
+        model = self.analysis["propensity"]
+        table = self.table["propensity"] = new_table(model, "glm")
+        fit = Regressed(self.plan, model, table, "propensity-")
+        try:
+            yield from fit.fit()
+        except Ended as end:
+            table.update(status=end.args[0], about=end.args[1])
+        self.table.update(sums=table["sums"], matrices=table["matrices"])
+        ends_if("params" not in table, table["status"])
+        self.context += shifted(fit.theta)
+
+    def open_life_table(self):
+        strata = self.methods.get("strata", []) * self.is_common
+        groups = prod(len(group_names(self.plan, column)) for column in strata)
+        steps, reply = life_table(self.analysis["edges"], groups, "entry" in self.methods), None
+        try:
+            while True:
+                ask = steps.send(reply)
+                self.table["sums"] += 1
+                reply = yield ask
+        except StopIteration as end:
+            cells, _ = end.value
+        self.context.append(len(cells))
+        for _, b, is_tied, counts in cells:
+            self.context += [b, int(is_tied), *(number for own in counts for number in own)]
+        if not self.is_common:
+            return
+        most = max(4, (32 if self.is_weighted else 16) // groups)
+        for lives in zip(*(cell[3] for cell in cells), strict=True):
+            *earlier, events = accumulate(filter(None, (own[0] + own[2] for own in lives)), initial=0)
+            self.bins += len({max(1, min(events // 5, most)) * before // events for before in earlier})
+        k = sum(bool(own[0]) + bool(own[2]) for cell in cells for own in cell[3])
+        if self.is_weighted and k:
+            (totals,) = yield from self.ask("hazard", [("real", 2 * k, isqrt(k) + 2)])
+            self.context += shifted(totals)
+
+    def fit(self):
+        """Find the estimate, and write what a fit that stands keeps even if its closing sums fail."""
+        d, has_products = self.d, self.has_intercept or self.family == "gaussian"
+        first = [("real", triangular(d + 1), d + 1)] if has_products else self.of_matrix()
+        self.theta = [0] * (self.bins + d)
+        numbers = [] if has_products else self.theta
         if self.has_flags:
-            values, _ = yield from self.ask("matrix" if is_cox else "products", first, self.theta * is_cox)
-        if is_cox:
-            self.begin_cox(*values)
+            yield from self.open_guards()
+            values = yield from self.ask("products" if has_products else "matrix", first, numbers)
+            self.events = None if has_products else values[2][0]
+            outcomes, more = (self.events or 0) * FINE, {}
         else:
-            yield from self.begin_glm(n, *values)
-        if self.family != "gaussian":
+            values, outcomes, more = yield from self.open_first(first, numbers)
+        self.t = 0
+        if has_products:
+            yield from self.begin_glm(symmetric(self.scaled(values[0])))
+        else:
+            self.begin_at_zero(self.scaled(values[0]), symmetric(self.scaled(values[1])), outcomes)
+        if self.k or self.family != "gaussian":
             yield from self.climb()
-        yield from self.close()
+        if not self.has_flags:
+            has_events = self.family in ("binomial", "cox") and self.analysis["guards"]
+            self.events = self.table["cells"][0] if has_events else None
+        params = [Fraction(dot(line, self.theta), FINE * below) for line, below in self.user_units()]
+        if self.family == "gaussian" and self.has_intercept:
+            params[0] += twice_the_middle(self.analysis["outcome"]) * MILLIONTH / 2
+        self.table.update(more, params=[*map(as_figure, params)], events=self.events)
 
-    def begin_cox(self, gradient, *more):
-        self.events = more[1][0]
-        ends_if(self.events < 1, "inconsistent")
-        self.settle(self.theta, [total << 64 for total in gradient], more)
-        information = fine_triangle(more[0], self.d)
-        self.set_units([information[j, j] // self.events for j in range(self.d)], self.events * FINE)
+    def check_rows(self, cells, n, left_out):
+        self.table.update(rows=n, left_out=left_out)
+        for guard, rows in zip(self.analysis["guards"], cells, strict=False):
+            ends_if(not rows, "too-few", guard)
+        self.n, self.p = n, self.d + (self.table["members"] if self.effects == "fixed" else 0)
+        ends_if(n <= self.p or n < self.plan["rows_per_column"] * self.d, "too-many-columns")
 
-    def begin_glm(self, n, totals):
-        d, is_poisson = self.d, self.family == "poisson"
-        products = fine_triangle(totals, d + 1)
+    def open_guards(self):
+        guards = self.analysis["guards"]
+        flags = [("flag", len(guards), max(1, self.plan["min_cell"]))] if guards else []
+        values = yield from self.ask("guards", [*flags, ("count", 2, 1)])
+        ends_if(min(values[-1]) < 0, "inconsistent")
+        self.check_rows(values[0], *values[-1])
+
+    def open_first(self, first, numbers):
+        """Return the totals of the first point, the scaled sum of the outcomes, and the balance."""
+        analysis, terms = self.analysis, self.methods.get("heterogeneity", [])
+        counts = len(analysis["guards"]) + len(analysis.get("cross_table", [])) + 2, 3 + len(terms)
+        quantities = [*first, *(spread("count", size) for size in counts), ("real", 2, 2)]
+        if "propensity" in analysis:
+            quantities.append(spread("real", 6 * len(analysis["propensity"]["terms"]) - 2))
+        values = yield from self.ask("first", quantities, numbers)
+        (*cells, n, left_out), (m, idle, capped, *self.estimates), (w, o), *balance = values[len(first) :]
+        ends_if(min(*cells, n, left_out, m, idle, capped, *self.estimates) < 0, "inconsistent")
+        ends_if(m > 1024 or any(k > m for k in self.estimates), "inconsistent")
+        self.table.update(cells=cells, members=m, idle=idle, capped=capped)
+        self.check_rows(cells, n, left_out)
+        ends_if((self.k or self.errors == "cluster") and m < self.least, "too-few-sites")
+        if self.is_weighted:
+            ends_if(w <= 0, "inconsistent")
+            largest = int(analysis["weights"]["high"]) * MILLIONTH if "weights" in analysis else 1024
+            self.scale, self.mean_weight = n * FINE**2 // w, max(1, w * largest // n)
+        return values, *self.scaled([o]), {"balance": [*map(fine_figure, *balance)]} if balance else {}
+
+    def begin_at_zero(self, gradient, information, o):
+        weight = o * (self.n * FINE - o) // (self.n * FINE) if self.family == "binomial" else self.most * o
+        ends_if(weight <= 0, "inconsistent")
+        self.invert(information)
+        self.gradient = gradient
+        self.set_units({j: information[j, j] * FINE // weight for j in self.slopes()}, weight)
+
+    def begin_glm(self, products):
+        d, n, is_poisson = self.d, self.n, self.family == "poisson"
         self.invert(products)
-        q = [products[j, d] * (self.most if is_poisson else 1) for j in range(d)]
+        q = [products[j, d] * self.most for j in range(d)]
         if self.family == "gaussian":
             self.theta = fine_times(self.inverse, q)
             rest = products[d, d] - fine_dot(self.theta, q)
             ends_if(rest <= floor_of(products[d, d]), "collinear", self.analysis["outcome"]["name"])
-            self.dispersion = rest // (n - d)
+            self.dispersion = rest // (n - self.p)
+            if self.k:
+                theta = [*self.theta, self.dispersion, self.dispersion // 4]
+                self.units, self.weight, self.dispersion = ({}, {}), n * FINE, FINE
+                self.settle(theta, *(yield from self.derivatives(theta)))
             return
-        self.events = e = (2 * q[0] + FINE) // (2 * FINE)
+        e = (2 * q[0] + FINE) // (2 * FINE)
+        self.events = e = max(1, min(e, LARGEST if is_poisson else n - 1)) if self.is_weighted else e
         others = n if is_poisson else n - e
         ends_if(e < 1 or e > LARGEST or others < 1, "inconsistent")
         self.theta[0] = (ln(e * U) - ln(others * U)) * (FINE // U)
@@ -2705,112 +3104,237 @@ class Regressed:
         variances = [products[j, j] // n - (products[0, j] // n) ** 2 // FINE for j in range(d)]
         self.set_units(variances, FINE * e * others // n)
         _, decrement, _, _, stride, _ = self.step()
-        if is_poisson and (2 * stride > 1 or (8 * stride > 1 and decrement > n)):
+        is_far = is_poisson and (2 * stride > 1 or (8 * stride > 1 and decrement > n))
+        if begins_again := is_far or "offset" in self.analysis:
             yield from self.begin_again(min(e * FINE // (10 * n), self.most * FINE))
+        if begins_again or self.k:
+            theta = self.theta + [FINE // 4] * self.k
+            self.settle(theta, *(yield from self.derivatives(theta)))
 
     def begin_again(self, added):
-        d, twice = self.d, 2 * self.most
-        vector = ("real", d, twice * (self.most.bit_length() + 2) * self.r)
-        (right, left), _ = yield from self.ask(
-            "start", [vector, ("real", len(upper_pairs(d)), twice * d)], [added]
-        )
-        self.invert(fine_triangle(left, d))
-        theta = fine_times(self.inverse, [total << 64 for total in right])
-        self.settle(theta, *(yield from self.derivatives("matrix", theta)))
+        d, twice, logarithm = self.d, 2 * self.most, self.most.bit_length() + 2
+        if offset := self.analysis.get("offset"):
+            logarithm += max(abs(int(offset[end])) for end in ("low", "high")) // 10**6 + 1
+        quantities = [("real", d, min(2**52, twice * logarithm * self.r)), ("real", triangular(d), twice * d)]
+        right, left = yield from self.ask("start", quantities, [added >> 64])
+        self.invert(symmetric(left))
+        self.theta = fine_times(self.inverse, right)
 
     def climb(self):
         plateau = before = None  # the decrement of the point before, if that is exact and its move long
         while True:
-            (t, left), (s, decrement, reach, move, stride, term) = self.taken(), self.step()
+            t, left, (s, decrement, reach, move, stride, term) = self.t, self.left, self.step()
             limits = (reach * 2**6, decrement * reach**2 * 2**14), (move * 2**8, decrement * 2**11)
-            if self.is_exact and min(map(max, (*limits, (stride * 2**8, decrement * 2**16)))) < 1:
+            is_settled = self.is_exact and not (self.k and decrement * 2**16 >= 1)
+            if is_settled and min(map(max, (*limits, (stride * 2**8, decrement * 2**16)))) < 1:
                 break
             now = decrement if self.is_exact and 2 * move >= 1 else None
-            if None not in (now, plateau):
-                ends_if(
-                    all(4 * one < 1 and one < 8 * now for one in (now, plateau)),
-                    "separation",
-                    self.names[term],
-                )
+            if None not in (now, plateau) and all(4 * one < 1 and one < 8 * now for one in (now, plateau)):
+                ends_if(not self.prefix, "separation", self.about(term))
+                if decrement * 2**8 < 1:
+                    self.table.update(status="separation", about=self.about(term))
+                    break
             if left == 0:
                 is_rough = (
                     self.is_exact and min(max(decrement, 8 * move), max(64 * decrement, 8 * stride)) < 1
                 )
                 grows = 2 * move >= 1 and dot(self.gradient, before) >= 0
-                ends_if(not is_rough, "separation" if grows else "no-convergence", self.names[term])
-                self.table.update(status="rough", about=self.names[term])
+                ends_if(not is_rough, "separation" if grows else "no-convergence", self.about(term))
+                self.table.update(status="rough", about=self.about(term))
                 break
             is_near = min(reach * 2**5, decrement * 2**14, max(move * 2**7, decrement * 2**9)) < 1
             is_far = stride * 2**t > 2 or left <= 2 or (left == 3 and 4 * decrement > 1)
-            divisor = 1 + stride if (t, self.family) == (0, "cox") else max(1, stride / 2)
-            yield from self.go([value // divisor for value in s], is_near or (is_far and t > 0), term)
+            divisor = max(1, stride / 2) if t or self.has_intercept else 1 + stride
+            x = [value // divisor for value in s]
+            if self.k == 2 and -16 * x[-2] > max(0, 15 * self.theta[-2]):
+                x = [value * 15 * self.theta[-2] // (-16 * x[-2]) for value in x]
+            yield from self.go(x, is_near or (is_far and t > 0), term)
             plateau, before = now, s
-        self.theta = [*map(sum, zip(self.theta, s, strict=True))]
+        self.theta = column_sums((self.theta, s))
 
     def go(self, x, has_matrix, term):
-        theta = [*map(sum, zip(self.theta, x, strict=True))]
-        gradient, more = yield from self.derivatives("matrix" if has_matrix else "gradient", theta, term)
+        theta = column_sums((self.theta, x))
+        gradient, *more = yield from self.derivatives(theta, has_matrix, term)
         a, b = fine_dot(self.gradient, x), -fine_dot(gradient, x)
-        if 0 < a < b and self.taken()[1] >= 2:
+        if 0 < a < b and self.left >= 2:
             share = max(FINE // 4, a * FINE // (a + b))
-            shorter = [value * share // FINE for value in x]
-            yield from self.go(shorter, has_matrix or self.taken()[1] == 2, term)
-        elif has_matrix:
-            self.settle(theta, gradient, more)
+            yield from self.go([value * share // FINE for value in x], has_matrix or self.left == 2, term)
+        elif has_matrix or self.k:
+            self.settle(theta, gradient, *more)
         else:
-            self.inverse = bfgs(self.inverse, x, [self.gradient[j] - gradient[j] for j in range(self.d)])
-            self.theta, self.gradient, self.is_exact = theta, gradient, False
+            fallen = [self.gradient[j] - value for j, value in enumerate(gradient)]
+            self.settle(theta, gradient, bfgs(self.inverse, x, fallen), None, False)
 
-    def close(self):
-        d, numbers = self.d, [*self.theta]
-        slopes = range(self.family != "cox", d)
-        for j in slopes:
-            error = isqrt(self.dispersion * self.inverse[j, j]) or 1
-            numbers += [value * FINE // error for value in line_of(self.inverse, j, d)]
-        if self.has_flags:
-            (totals,), votes = yield from self.ask("pull", [("pull", len(slopes), 1)], numbers)
-            rest = as_figure(Fraction(max(max(totals), -min(totals)), 1 << 64))
-            self.table.update(pulls=[own[0] if own else 0 for own in votes], unexplained=rest)
-        else:
-            self.table.update(influence=[str(number >> 64) for number in numbers])
-        lines, centre = self.to_user_units()
-        params = [sum(w * self.theta[k] for k, w in line.items()) / FINE for line in lines]
-        params[0] += centre
-        covariance = (
-            sum(
-                v * w * self.inverse[min(k, m), max(k, m)]
-                for k, v in lines[i].items()
-                for m, w in lines[j].items()
+    def influence(self):
+        numbers = [*self.theta]
+        for j in self.slopes():
+            error = isqrt(max(0, self.dispersion * self.inverse[j, j])) or 1
+            numbers += self.scaled(x * FINE // error for x in line_of(self.inverse, j, len(self.theta)))
+        return shifted(numbers)
+
+    def outcome_length(self):
+        return length_of(self.analysis["outcome"]) if self.family == "gaussian" else 2 * 10**6
+
+    def user_units(self):
+        """Return each term's row of L in whole numbers, with its denominator."""
+        whole, lines = self.outcome_length(), []
+        for j, term in enumerate(self.terms):
+            line = [2 * 10**6 * whole * (k == self.bins + j) for k in range(len(self.theta))]
+            lines.append((line, 2 * 10**6 * length_of(term)))
+        if self.has_intercept:
+            line = [FINE, *(-(twice_the_middle(one) * FINE // length_of(one)) for one in self.terms[1:])]
+            lines[0] = [whole * value for value in line] + [0] * self.k, FINE * 2 * 10**6
+        return lines
+
+    def times_inverse(self, line):
+        """Return a row of whole numbers times H, exactly."""
+        filled = [(k, value) for k, value in enumerate(line) if value]
+        return [sum(x * self.inverse[min(j, k), max(j, k)] for k, x in filled) for j in range(len(line))]
+
+    def freedom(self):
+        """Return the cases, and F."""
+        cases = self.n * (self.mean_weight if self.methods.get("frequencies") else FINE)
+        return cases, max(FINE, cases - self.p * FINE)
+
+    def weighted_dispersion(self):
+        if self.family != "gaussian":
+            return self.dispersion * FINE // self.mean_weight
+        return self.dispersion * (self.n - self.p) * FINE // self.freedom()[1]
+
+    def covariance(self):
+        (lines, below), factor = (
+            zip(*self.user_units(), strict=True),
+            Fraction(self.weighted_dispersion(), FINE),
+        )
+        moved = [*map(self.times_inverse, lines)]
+        return [
+            fine_figure(dot(moved[i], lines[j]), factor / (below[i] * below[j]))
+            for i, j in upper_pairs(self.d)
+        ]
+
+
+class Closing:
+    """The closing sums of a fit that stands."""
+
+    def __init__(self, fit):
+        self.fit, self.phi, self.members = fit, fit.weighted_dispersion(), fit.table["members"]
+        self.estimates = [*zip(fit.methods.get("heterogeneity", []), fit.estimates, strict=True)]
+        self.shown = [j for j, members in self.estimates if members >= fit.least]
+
+    def factor(self, j):
+        """Return L_jj of a slope."""
+        return Fraction(self.fit.outcome_length(), length_of(self.fit.terms[j]))
+
+    def error(self, j):
+        return isqrt(max(0, self.phi * self.fit.inverse[self.fit.bins + j, self.fit.bins + j])) or 1
+
+    def ask(self, step, sizes, numbers, factors, has_triangle=False):
+        """Return the totals of each part, asked with ever wider bounds until no member exceeds one."""
+        numbers = shifted([*(size * FINE for size in sizes), *self.fit.theta, *numbers])
+        for bits in (8, 18, 28):
+            parts = zip(sizes, factors, strict=True)
+            reals = [("real", n, min(2**52, (isqrt(n) + 1) * y << bits)) for n, y in parts if n]
+            *totals, (over,) = yield from self.fit.ask(step, [*reals, ("count", 1, 1)], numbers, has_triangle)
+            if not over:
+                return [totals.pop(0) if size else [] for size in sizes]
+        raise Ended("inconsistent", "")
+
+    def steps(self):
+        """Return the further keys of the table."""
+        fit, d, found, numbers, moves = self.fit, self.fit.d, {}, [], []
+        s = len(fit.slopes()) * (fit.family != "cox" and not fit.effects and self.members > 1)
+        c = (fit.bins + 2 * d + fit.is_common) * ("ph_test" in fit.methods)
+        sizes = [int(fit.family == "poisson"), triangular(d) * bool(fit.errors), s]
+        sizes += [triangular(s) * (self.members >= fit.least), c, triangular(c), 4 * len(self.shown)]
+        for line, below in fit.user_units() * bool(fit.errors):
+            moved = fit.times_inverse(line)
+            error = isqrt(max(0, fit.dispersion * dot(moved, line))) or 1
+            numbers += fit.scaled(value * FINE // error for value in moved)
+            moves.append(Fraction(error, FINE * below))
+        numbers += [number for j in self.shown for number in (j * FINE, self.error(j))]
+        parts, factors = [[]] * 7, [1, 1, fit.most, fit.most, 1, 1, 1]
+        if any(sizes):
+            parts = yield from self.ask("closing", sizes, numbers, factors, any(sizes[1::2]))
+        pearson, meat, gradient, information, score, variance, moments = parts
+        if pearson:
+            chi2 = fit.scaled(pearson)[0] * fit.mean_weight // FINE
+            found["dispersion"] = as_figure(Fraction(chi2, fit.freedom()[1]))
+        if meat:
+            found["covariance"] = self.sandwich(symmetric(meat), moves)
+        if gradient:
+            found["within"] = self.within(fit.scaled(gradient), symmetric(fit.scaled(information)))
+        if score:
+            scale = fit.scale * fit.mean_weight // FINE
+            score, variance = ([value * scale // FINE for value in own] for own in (score, variance))
+            found["ph_test"] = self.proportionality(score, symmetric(variance))
+        if self.estimates:
+            found["heterogeneity"] = yield from self.heterogeneity(chunks(moments, 4))
+        if fit.k:
+            square = Fraction(fit.outcome_length(), 2 * 10**6) ** 2
+            found["variances"] = [fine_figure(max(0, value), square) for value in fit.theta[d:]]
+        return found
+
+    def sandwich(self, meat, moves):
+        fit, m, f = self.fit, self.members, FINE
+        if fit.errors == "HC1":
+            f = FINE * Fraction(*fit.freedom()) // 1
+        elif fit.errors == "cluster" and fit.family != "cox":
+            f = FINE * m // (m - 1)
+        return [fine_figure(f * value // FINE, moves[i] * moves[j]) for (i, j), value in meat.items()]
+
+    def within(self, gradient, information):
+        pooled, found = self.fit.inverse, []
+        kept, inverse = range(len(gradient)), part_of(pooled, self.fit.slopes())
+        if information:
+            kept, inverse = partial_inverse(information, kept)
+        for k, shift in enumerate(fine_times(inverse, [gradient[j] for j in kept])):
+            j = kept[k] + 1
+            both = (
+                fine_figure(self.phi * x // FINE, self.factor(j) ** 2) for x in (pooled[j, j], inverse[k, k])
             )
-            for i, j in upper_pairs(d)
-        )
-        self.table.update(
-            params=[*map(as_figure, params)],
-            covariance=[as_figure(value * self.dispersion / FINE**2) for value in covariance],
-            events=self.events,
-        )
+            found.append({"term": j, "shift": fine_figure(shift, self.factor(j)), "pooled": next(both)})
+            found[-1]["variance"] = next(both) if information else None
+        return found
 
-    def to_user_units(self):
-        """Return the rows of L, each without its zeros, and what is added to the first coefficient."""
+    def proportionality(self, g, matrix):
+        d, first = self.fit.d, len(g) - self.fit.d
+        kept, inverse = partial_inverse(matrix, range(first))
+        lines = [[matrix[k, first + i] for k in kept] for i in range(d)]
+        solved = [fine_times(inverse, line) for line in lines]
+        excess = [g[first + i] - fine_dot(solved[i], [g[k] for k in kept]) for i in range(d)]
+        rest = {
+            (i, j): matrix[first + i, first + j] - fine_dot(solved[i], lines[j]) for i, j in upper_pairs(d)
+        }
+        return [score_test(excess, rest, columns) for columns in [*zip(range(d)), range(d)]]
 
-        def half_and_middle(term):
-            low, high = int(term["low"]) * MILLIONTH, int(term["high"]) * MILLIONTH
-            return (Fraction(1), 0) if term["is_indicator"] else ((high - low) / 2, (high + low) / 2)
-
-        factor, centre = half_and_middle(self.analysis["outcome"]) if self.family == "gaussian" else (1, 0)
-        lines = []
-        for j, (half, middle) in enumerate(map(half_and_middle, self.terms)):
-            lines.append({j: factor / half})
-            if j and self.family != "cox":
-                lines[0][j] = -factor * Fraction(middle * FINE // half, FINE)
-        return lines, centre
+    def heterogeneity(self, moments):
+        empty, rest = dict.fromkeys(("q", "tau2", "coef", "variance")), iter(moments)
+        lines, further = [{"term": j, "members": k} | empty for j, k in self.estimates], []
+        for line in (line for line in lines if line["members"] >= self.fit.least):
+            j, k, (v, squares, first, second), q, tau2 = line["term"], line["members"], next(rest), 0, 0
+            if v > 0:
+                q, x = max(0, second - first**2 // v), v - squares * FINE // v
+                tau2 = max(0, q - (k - 1) * FINE) * FINE // x if x > floor_of(v) else 0
+            between = tau2 * (self.error(j) ** 2 // FINE) // FINE
+            line.update(q=fine_figure(q), tau2=fine_figure(between, self.factor(j) ** 2))
+            further += [(line, j, self.error(j), tau2)] * (k > self.fit.least)
+        if further:
+            numbers = [number for _, j, *own in further for number in (j * FINE, *own)]
+            (totals,) = yield from self.ask("between", [2 * len(further)], numbers, [1])
+            for (line, j, error, tau2), (w, first) in zip(further, chunks(totals, 2), strict=True):
+                if w > 0:
+                    coef = self.fit.theta[self.fit.bins + j] + error * first // w
+                    line["coef"] = fine_figure(coef, self.factor(j))
+                    line["variance"] = fine_figure(error**2 // FINE * (FINE + tau2) // w, self.factor(j) ** 2)
+        return lines
 
 
 def analyses_of(plan):
     """Return each analysis with its kind, and the function that gives its steps."""
+    curves = survival_curves if "round_to" in plan else curves_with_flags
     return [
         *((one, "describe", table_one) for one in plan["describe"]),
-        *((one, "kaplan_meier", survival_curves) for one in plan["curves"]),
+        *((one, "kaplan_meier", curves) for one in plan["curves"]),
         *(
             (one, "cox" if one["family"] == "cox" else "glm", lambda *given: Regressed(*given).steps())
             for one in plan["regressions"]
@@ -2823,10 +3347,16 @@ def running_tables(plan):
 
 
 def statistics_steps(plan):
+    def filtered(analysis, table, steps_of):
+        if filters := len(analysis.get("subset", [])):
+            (removed,), _ = yield asked("filters", [("count", filters, 1)])
+            ends_if(min(removed) < 0, "inconsistent")
+            table["removed"] = [*removed]
+        yield from steps_of(plan, analysis, table)
+
     def to_its_end(k, analysis, kind, steps_of):
-        table = {"name": analysis["name"], "kind": kind, "status": "done", "about": ""}
-        table.update(rows=None, left_out=None)
-        steps, reply = steps_of(plan, analysis, table), None
+        table = new_table(analysis, kind)
+        steps, reply = filtered(analysis, table, steps_of), None
         try:
             while True:
                 reply = yield {"analysis": k} | steps.send(reply)

@@ -53,9 +53,12 @@ def test_strong_effects_skewed_covariates_and_a_rare_level_give_the_pooled_fit(f
 
 
 @pytest.mark.parametrize(("family", "matrices"), [("gaussian", 1), ("binomial", 2), ("cox", 2)])
-def test_an_easy_fit_opens_only_a_first_and_a_last_matrix(family, matrices):
-    common = case_of(family, strong=0).frame.drop(columns="x3")
-    assert table_of(Case(family, common))["matrices"] == matrices
+def test_an_easy_fit_opens_only_a_first_and_a_last_matrix_and_then_that_within_members(family, matrices):
+    case = Case(family, case_of(family, strong=0).frame.drop(columns="x3"))
+    run, closing = run_plan(case.plan(), case.frame), ["closing"] * (family != "cox")
+    steps = [opened.ask.step for opened in run.opened(0) if opened.ask.step != "gradient"]
+    assert steps == ["first", "matrix"][:matrices] + closing
+    assert run.tables[0]["matrices"] == len(steps)
 
 
 @pytest.mark.slow_after_first

@@ -64,8 +64,9 @@ def test_moments_are_the_pooled_ones_and_quartiles_near_them(frame, described, p
     assert [*map(float, column["quartiles"][-1])] == pytest.approx(quartiles, rel=tolerance)
 
 
-def test_small_cells_and_groups_are_counted_exactly_in_one_sum(frame, described):
-    *_, flag, grade = described.tables[0]["columns"]
+def test_small_cells_and_groups_are_counted_exactly_in_one_sum(frame):
+    described = run_of(frame, TABLE_ONE | {"columns": ["flag", "grade"]})
+    flag, grade = described.tables[0]["columns"]
     grouped = frame.dropna(subset="arm")
     assert grade["counts"][-1] == grouped.grade.value_counts().sort_index().tolist()
     assert (flag["counts"][-1][-1], len(described.history)) == (grouped.flag.sum(), 2)
@@ -93,22 +94,34 @@ def test_a_small_group_ends_an_analysis_after_the_flags(frame, analysis):
 
 def test_on_whole_months_curves_and_log_rank_test_are_exact(frame):
     [table], rows = run_of(frame, CURVES).tables, frame.dropna(subset="arm")
+    months = np.isin(np.array(table["common"][1:], float), CURVES["times"])
     for k, (_, own) in enumerate(rows.groupby("arm")):
-        pooled, survival = SurvfuncRight(own.month, own.dead), np.array(table["survival"][k], float)
-        assert table["at_risk"][k] == pooled.n_risk.tolist()
+        pooled, survival = SurvfuncRight(own.month, own.dead), np.array(table["survival"][k], float)[months]
+        assert np.array(table["at_risk"][k])[months].tolist() == pooled.n_risk.tolist()
         assert survival == pytest.approx(pooled.surv_prob, rel=1e-12)
-        errors = survival * np.array(table["greenwood"][k], float) ** 0.5
+        errors = survival * np.array(table["greenwood"][k], float)[months] ** 0.5
         assert errors == pytest.approx(pooled.surv_prob_se, rel=1e-12)
     assert float(table["chi2"]) == pytest.approx(survdiff(rows.month, rows.dead, rows.arm)[0], rel=1e-10)
 
 
-def test_a_curve_ends_where_the_order_within_a_bin_would_matter(frame):
+def test_with_flags_a_curve_ends_where_the_order_within_a_bin_would_matter(frame):
     earlier = frame.assign(month=frame.month - 0.25 * (frame.dead == 0))
-    [table] = run_of(earlier, CURVES).tables
+    [table] = run_of(earlier, CURVES, round_to=None).tables
     assert [*map(len, table["survival"])] == [11] * 3
     assert [*map(len, table["events"])] == [12] * 3
 
 
-def test_an_empty_group_has_no_curve_and_no_test(frame):
-    [table] = run_of(frame[frame.arm != "c"], CURVES).tables
-    assert (table["status"], table["survival"][2], table["chi2"]) == ("done", [], None)
+def test_a_bin_in_which_the_order_would_matter_is_split_until_the_curve_is_exact(frame):
+    earlier = frame.assign(month=frame.month - 0.001 * (frame.dead == 0)).dropna(subset="arm")
+    [table] = run_of(earlier, CURVES).tables
+    for steps, (_, own) in zip(table["steps"], earlier.groupby("arm"), strict=True):
+        pooled = SurvfuncRight(own.month, own.dead).surv_prob
+        assert [float(step[3]) for step in steps] == pytest.approx(pooled, rel=1e-12)
+
+
+def test_an_empty_group_has_no_curve_and_is_in_no_test(frame):
+    rows = frame[frame.arm.isin(["a", "b"])]
+    [table], [alone] = (run_of(own, CURVES).tables for own in (rows, rows[rows.arm == "a"]))
+    assert (table["status"], table["survival"][2], table["df"]) == ("done", [], 1)
+    assert float(table["chi2"]) == pytest.approx(survdiff(rows.month, rows.dead, rows.arm)[0], rel=1e-10)
+    assert (alone["status"], alone["chi2"], alone["stratified"]["chi2"]) == ("done", None, None)

@@ -63,10 +63,11 @@ def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
     *sizes, left_out = reply.values[0]
     totals = iter(reply.values[1:])
     columns = [_column(one, cell_of, totals, sizes) for one, cell_of in merged]
-    if min(*sizes, left_out) < 0 or None in columns:
+    off_grid = next(totals, ())
+    if min(*sizes, left_out, *off_grid) < 0 or None in columns:
         return table_of(analysis, INCONSISTENT)
     shown = [*filter(None, columns)]
-    off_grids = zip(numeric, pieces(next(totals, ()), len(GRIDS)), strict=True)
+    off_grids = zip(numeric, pieces(off_grid, len(GRIDS)), strict=True)
     scores = (Score.of(place, variables[place], shown[place]["counts"], off) for place, off in off_grids)
     if (exact := (yield from exact_quartiles([*filter(None, scores)], index, groups))) is None:
         return table_of(analysis, INCONSISTENT)

@@ -67,6 +67,8 @@ from ledgerfed.protocol.totals import COUNT, FLAG, PULL, REAL, Ask, Quantity
 PROPENSITY: Final = "propensity-"
 """What the steps of a propensity model begin with."""
 SITE_VARIANCE: Final = "the variance between members"
+_MOST_MEMBERS: Final = 1 << 10
+"""No registry holds more."""
 
 
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
@@ -157,7 +159,7 @@ class _Fit:
         search.first = search.sums
         counts, sites, weights, *balance = reply.values[len(_first_matrix(analysis, search.nuisance)) :]
         (*cells, rows, left_out), (members, idle, capped, *estimating) = counts, sites
-        if min(*counts, *sites) < 0:
+        if min(*counts, *sites) < 0 or not max(estimating, default=0) <= members <= _MOST_MEMBERS:
             return Found(INCONSISTENT)
         self.keys |= {"rows": rows, "left_out": left_out, "cells": cells}
         self.keys |= {"members": members, "idle": idle, "capped": capped}

@@ -134,13 +134,11 @@ def _start_at_the_outcomes(search: Search, added: int) -> Generator[Ask, Reply, 
 
     From the common mean, Newton's step overshoots large counts by far, and comes back by only 1 a sum.
     """
-    width, largest, offset = (
-        len(search.analysis.terms),
-        search.analysis.outcome.ceiling,
-        search.analysis.offset,
-    )
-    reach = largest.bit_length() + 2 + (0 if offset is None else max(-offset.low, offset.high) // MILLION + 1)
-    right = Quantity(REAL, width, 2 * largest * reach * (isqrt(width) + 1))
+    analysis, width, offset = search.analysis, len(search.analysis.terms), search.analysis.offset
+    largest = analysis.outcome.ceiling if analysis.family == POISSON else 1
+    reach = largest.bit_length() + 2
+    reach += 0 if offset is None else max(abs(offset.low), abs(offset.high)) // MILLION + 1
+    right = Quantity(REAL, width, min(2 * largest * reach * (isqrt(width) + 1), 1 << 52))
     left = Quantity(REAL, triangle_size(width), 2 * largest * width)
     reply = yield from search.ask("start", right, left, at=[min(added, largest * ONE)], has_matrix=True)
     inverse = inverse_of(search.matrix_in(reply))

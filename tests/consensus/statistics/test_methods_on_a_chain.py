@@ -1,0 +1,60 @@
+"""Every method runs with secure sums on the embedded chain, and both verifiers accept the bundle."""
+
+from __future__ import annotations
+
+import pytest
+from support.federations.study_replies import METHODS, plan_of_methods, sites
+from support.histories.second_verifier import verify_bundle
+
+from benchmarks.statistics.statistics_runs import configuration_of
+from ledgerfed.audit.bundle import write_bundle
+from ledgerfed.node.runtime.storage.audit_export import read_directory
+from ledgerfed.node.simulation.loop import Until, play_task
+from ledgerfed.node.simulation.sum_run import SumRun
+from ledgerfed.node.training.answers import AnsweringTask
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.totals import progress_of
+from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.tasks.statistics.rows import rows_of
+
+NAMES = ("north", "south", "east", "west")
+SHORT = (
+    "filters and exact quartiles",
+    "linear with filters and HC1",
+    "linear with frequencies",
+    "linear with fixed sites",
+    "logistic intercept",
+    "logistic with random sites",
+    "poisson with fixed sites",
+    "poisson with a widened closing sum",
+)
+"""The methods with few and small sums."""
+
+
+def play_and_verify(methods, directory):
+    plan, workspace = plan_of_methods(methods, min_sites=3), directory / "workspace"
+    answers = (
+        SiteAnswers(plan, rows_of(own, plan, place=name), keccak(name.encode()))
+        for name, (_, own) in zip(NAMES, sites(len(NAMES)).groupby("site"), strict=True)
+    )
+    run = SumRun(configuration_of(plan, [128] * len(NAMES)), [*map(AnsweringTask, answers)])
+    played = play_task(
+        run, Until(spent=True, aborted=True), lambda *_: None, workspace=workspace, names=NAMES
+    )
+    ends = {table["name"]: table["status"] for table in progress_of(played.model).tables}
+    assert ends == dict.fromkeys(methods, "done")
+    write_bundle(read_directory(workspace, None), directory / "bundle.zip")
+    report = verify_bundle(directory / "bundle.zip")
+    assert report.passed, report.verdict
+    assert "secrecy" in {claim.about for claim in report.claims}
+
+
+@pytest.mark.slow
+@pytest.mark.ci
+def test_a_plan_of_the_short_methods_passes_both_verifiers(tmp_path):
+    play_and_verify(SHORT, tmp_path)
+
+
+@pytest.mark.slow
+def test_a_plan_of_all_other_methods_passes_both_verifiers(tmp_path):
+    play_and_verify([name for name in METHODS if name not in SHORT], tmp_path)
