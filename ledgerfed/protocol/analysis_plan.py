@@ -268,6 +268,7 @@ class Regression(Sparse):
             )
         if self.weights is not None and (treatment is not None or self.weights.low < 0):
             raise InvalidValueError("weights are never negative, and come from one column or a propensity")
+        _require_distinct(f"the compared terms of {self.name!r}", map(str, methods.heterogeneity))
         if not {*methods.heterogeneity} <= {*range(self.has_intercept, len(self.terms))}:
             raise InvalidValueError(f"{self.name!r} asks for the heterogeneity of a term that it lacks")
         if treatment is not None:
