@@ -169,7 +169,7 @@ def main() -> int:
             sys.stdout.write(
                 f"  {status}: coefficients within {coefficient:.1e} SE, SEs within {error:.2%}\n"
             )
-        is_within &= bool(np.all(worst["done"] < TOLERANCE))
+        is_within &= "done" in worst and bool(np.all(worst["done"] < TOLERANCE))
     return 0 if is_within else 1
 
 

@@ -36,9 +36,10 @@ def drawn(shown):
     return svg_of(*table_of(shown).figures)
 
 
-def changed(name, **changes):
-    found = study_of(finished_walk()).tables(str)[name]
-    return shown_table(found.analysis, {**found.table, **changes}, finished_walk().config.plan, {})
+def changed(name, walk=None, **changes):
+    walk = walk or finished_walk()
+    found = study_of(walk).tables(str)[name]
+    return shown_table(found.analysis, {**found.table, **changes}, walk.config.plan, {})
 
 
 @pytest.mark.ci
@@ -129,6 +130,9 @@ def test_a_forest_plot_has_few_different_ticks_for_coefficients_of_any_size(name
 
 
 def test_curves_that_end_at_once_or_fall_to_zero_are_drawn():
-    found = changed("survival", survival=[[], ["1e0", "0e0"]], greenwood=[[], ["0e0", None]])
-    assert len([*ElementTree.fromstring(drawn(found)).iter("polygon")]) == 2
-    assert "nan" not in drawn(found)
+    with_flags = walk_of(ANALYSES[1:2], round_to=None).finish()  # no other curve can lack every estimate
+    for walk, first in ((with_flags, 0), (finished_walk(), 1)):
+        survival, greenwood = [["0e0"] * first, ["1e0", "0e0"]], [[None] * first, ["0e0", None]]
+        found = changed("survival", walk, survival=survival, greenwood=greenwood)
+        assert len([*ElementTree.fromstring(drawn(found)).iter("polygon")]) == 2
+        assert "nan" not in drawn(found)

@@ -66,8 +66,9 @@ def test_table_one_has_the_pooled_counts_and_moments_and_names_merged_levels():
 @pytest.mark.parametrize("mean", ["-1e30", "6e1", "1e30"])
 @pytest.mark.parametrize("variance", [None, "0e0", "1e-40", "1e60"])
 def test_moments_that_contradict_the_histogram_still_give_finite_figures(mean, variance):
-    age = shown("table1").table["columns"][0] | {"mean": [mean] * 3, "variance": [variance] * 3}
-    assert np.isfinite(shown("table1", columns=[age]).rows[0][-3:]).all()
+    age, stage = shown("table1").table["columns"]
+    age = age | {"mean": [mean] * 3, "variance": [variance] * 3}
+    assert np.isfinite(shown("table1", columns=[age, stage]).rows[0][-3:]).all()
 
 
 def test_a_withheld_column_and_rows_without_a_group_are_noted():
@@ -82,7 +83,7 @@ def test_a_withheld_column_and_rows_without_a_group_are_noted():
 def test_a_level_that_is_called_all_stays_apart_from_all_rows():
     columns = COLUMNS | {"arm": {"levels": ["all", "treated"]}}
     walk = walk_of([TABLE_ONE], columns=columns, rows=trial().replace({"arm": {"control": "all"}})).finish()
-    assert grid_of(tables_of(walk)["table1"]).header[1:] == ("all", "treated", "(all)")
+    assert grid_of(tables_of(walk)["table1"]).header[1:] == ("all", "treated", "(all)", "SMD")
 
 
 def test_curves_intervals_and_the_test_are_those_of_the_binned_rows():

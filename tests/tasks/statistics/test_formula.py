@@ -148,7 +148,7 @@ def test_fuzzed_formulas_are_refused_in_one_line_or_give_a_plan_that_members_der
             line = str(error)
         else:
             accepted, line = accepted + 1, "; "
-            again = f"{parse(text).outcome.name} ~ {' + '.join(spelled(text))}"
+            again = f"{parse(text).outcome.name} ~ {' + '.join(spelled(text)) or 1}"
             assert parse(again) == parse(text), text
             require_derivable(read_plan(plan.to_bytes()))
         assert line.isprintable(), text

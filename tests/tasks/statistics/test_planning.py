@@ -60,10 +60,18 @@ def test_the_ranges_of_terms_follow_by_interval_arithmetic():
 
 
 def test_time_bins_run_from_zero_to_the_end_of_the_range():
-    edges = make_plan([CURVES], COLUMNS).curves[0].edges
+    edges = make_plan([CURVES], COLUMNS, round_to=None).curves[0].edges
     assert (len(edges), edges[:3], edges[-2:]) == (65, (0, 97_700, 391_000), (388_000_000, 400_000_000))
-    chosen = make_plan([CURVES | {"times": [90, 0.5, 90]}], COLUMNS).curves[0].edges
+    chosen = make_plan([CURVES | {"times": [90, 0.5, 90]}], COLUMNS, round_to=None).curves[0].edges
     assert chosen == (0, 500_000, 90_000_000, 400_000_000)
+
+
+def test_without_flags_the_asked_times_or_round_ones_join_the_usual_bins():
+    usual = make_plan([CURVES], COLUMNS, round_to=None).curves[0].edges
+    (plain,) = make_plan([CURVES], COLUMNS).curves
+    assert (plain.times, {*plain.edges}) == ((), {*usual, *range(0, 400_000_000, 20_000_000)})
+    (asked,) = make_plan([CURVES | {"times": [90, 0.5, 90]}], COLUMNS).curves
+    assert (asked.times, {*asked.edges}) == ((500_000, 90_000_000), {*usual, *asked.times})
 
 
 def test_guards_cover_what_a_matrix_would_open():

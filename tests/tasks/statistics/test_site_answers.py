@@ -16,7 +16,6 @@ from ledgerfed.node.simulation.sum_run import SumRun
 from ledgerfed.node.training.answers import AnsweringTask
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import Ask, DeclaredSize, Quantity, progress_of
-from ledgerfed.tasks.statistics import likelihoods
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
@@ -56,9 +55,9 @@ def generated(n=150, seed=0):
     return frame
 
 
-def site(frame, analysis):
+def site(frame, analysis, columns=COLUMNS, **controls):
     """Return the analysis of the plan, and a function that answers its steps."""
-    plan = make_plan([analysis], COLUMNS)
+    plan = make_plan([analysis], columns, **controls)
     answers = SiteAnswers(plan, rows_of(frame, plan, place="site"), bytes(32))
 
     def answer(step, numbers=(), scale=2**64):
@@ -134,16 +133,19 @@ def test_a_cox_model_has_efrons_ties_as_in_statsmodels(seed):
 def test_a_cox_model_is_exact_where_risks_overflow(size):
     rng = np.random.default_rng(2)
     z, event = np.sort(rng.uniform(-1, 1, (60, 2)), axis=0), rng.integers(0, 2, 60).astype(float)
-    time, theta = np.arange(60.0)[::-1] + rng.normal(0, 3, 60), np.array([size, size / 2])
+    time, theta = np.arange(20.0, 80)[::-1] + rng.normal(0, 3, 60), np.array([size, size / 2])
     gradient, matrix = np.zeros(2), np.zeros((2, 2))
     for row in np.flatnonzero(event):
         others = z[time >= time[row]]
         weights = np.exp(others @ theta - (others @ theta).max())
         gradient += z[row] - np.average(others, axis=0, weights=weights)
         matrix += np.cov(others.T, aweights=weights, ddof=0)
-    found = likelihoods.cox(z, time, event, theta)
-    np.testing.assert_allclose(found.gradient(), gradient, atol=1e-9)
-    np.testing.assert_allclose(found.information(), matrix, atol=1e-9)
+    frame = pd.DataFrame({"a": z[:, 0], "b": z[:, 1], "days": time, "dead": event})
+    columns = COLUMNS | {"a": {"range": [-1, 1]}, "b": {"range": [-1, 1]}, "days": {"range": [0, 100]}}
+    _, answer = site(frame, {"kind": "cox", "formula": "days ~ a + b", "event": "dead"}, columns)
+    found = answer("matrix", theta)
+    np.testing.assert_allclose(found[0], gradient, atol=1e-9)
+    np.testing.assert_allclose(found[1], upper(matrix), atol=1e-9)
 
 
 def test_a_site_without_events_or_complete_rows_sends_zeros():
@@ -242,8 +244,9 @@ def test_table_one_has_the_counts_and_sums_of_pandas():
     assert ages == [one[start:end].sum() for one in bins for start, end in windows(32)]
     assert smokers == pd.crosstab(frame["arm"], frame["smokes"]).to_numpy().ravel().tolist()
 
-    sizes, ages, first, second, smokers = answer("counts", [2, *[0] * 4, *[1] * 28, 0, 1, 0, 0], scale=1)
-    assert sizes == [*map(len, groups), 3]
+    cells = [2, *[0] * 4, *[1] * 28, 0, 1, 0, 0]
+    sizes, ages, first, second, smokers, off_grids = answer("counts", cells, scale=1)
+    assert (sizes, off_grids) == ([*map(len, groups), 3], [0, 0, 0])
     columns = [group["age"] for group in groups]
     assert ages == [cell.sum() for age in columns for cell in (age < 30, age >= 30, age.isna())]
     assert (first, second) == tuple([((age - 18) ** power).sum() for age in columns] for power in (1, 2))
@@ -255,16 +258,16 @@ def test_a_skewed_column_has_cubic_bins_and_a_long_range_a_unit():
     plan = make_plan([{"kind": "describe", "columns": ["cost"]}], columns)
     answers = SiteAnswers(plan, rows_of({"cost": [2**15 - 32, 2**15, 2**30]}, plan, place="site"), b"")
     ask = Ask(0, "counts", (Quantity("count", 1),), tuple(map(str, [32, *range(32)])))
-    _, counts, first, _ = answers.answer(ask)
+    _, counts, first, _, _ = answers.answer(ask)
     assert counts == [1, 1, *[0] * 29, 1, 0]
     assert first == [(2**16 - 32 + 2**30) / 32]
 
 
-def test_a_life_table_has_bins_that_end_with_their_edge():
+def test_a_life_table_with_flags_has_bins_that_end_with_their_edge():
     days, dead = [0, 10, 10, 5, 5.5, 11, 40, 25, 26, None, 3], [1, 1, 0, 0, 0, 1, 1, 0, 0, 1, None]
     frame = pd.DataFrame({"days": days, "dead": dead, "smokes": True})
     curves = {"kind": "kaplan_meier", "time": "days", "event": "dead", "by": "smokes", "times": [10, 20]}
-    _, answer = site(frame, curves)
+    _, answer = site(frame, curves, round_to=None)
     spans = windows(3)
     assert answer("windows") == [[0] * len(spans) + [sum([2, 1, 1][start:end]) for start, end in spans]]
     whole = [[0] * 4 + [2, 1, 1, 1, 2, 1, 1, 0], [0, 3], [0, 0], [2]]
@@ -273,3 +276,12 @@ def test_a_life_table_has_bins_that_end_with_their_edge():
     assert answer("life", [3, 0, 1, 3, 3, 0, 1, 3, 2, 0, 1], scale=1) == ended
     with pytest.raises(InvalidValueError, match="has no step 'matrix'"):
         answer("matrix")
+
+
+def test_a_life_table_counts_the_inside_and_the_end_of_each_cell_apart():
+    days, dead = [0, 10, 10, 5, 5.5, 11, 40, 25, 26, None, 3], [1, 1, 0, 0, 0, 1, 1, 0, 0, 1, None]
+    frame = pd.DataFrame({"days": days, "dead": dead})
+    _, answer = site(frame, {"kind": "kaplan_meier", "time": "days", "event": "dead"})
+    fates, left_out, *_ = answer("life", [-1e-6, 0, 0, 10, 10, 40], scale=10**6)
+    assert (fates, left_out) == ([0, 0, 1, 0, 0, 2, 1, 1, 1, 2, 1, 0], [2])
+    assert answer("split", [5, 5.5, 20, 25], scale=10**6) == [[0, 0, 0, 1] * 2]

@@ -34,7 +34,7 @@ MISTAKES = [
         lambda: having(hospital=ROWS.hospital.where(ROWS.index > 3)),
         "4 rows have no member in 'hospital'; fill",
     ),
-    (lambda: study_of("rows.csv"), "a pandas, polars or pyarrow frame, got str"),
+    (lambda: study_of(7), "a pandas, polars or pyarrow frame, got int"),
     (lambda: study_of(privacy="hidden"), "privacy is 'secure-sum' or 'open', got 'hidden'"),
     (lambda: study_of(workspace=True), "workspace is a new directory"),
     (lambda: study_of(columns=["age"]), "columns is a codebook such as"),
@@ -96,6 +96,10 @@ def line_of(error, call):
 @pytest.mark.parametrize(("call", "words"), MISTAKES, ids=[words for _, words in MISTAKES])
 def test_a_mistake_in_the_input_gets_one_line(call, words):
     assert words in line_of(lf.InvalidValueError, call)
+
+
+def test_a_path_without_a_file_gets_one_line(tmp_path):
+    assert "there is no table" in line_of(lf.NotFoundError, lambda: study_of(tmp_path / "rows.csv"))
 
 
 @pytest.mark.parametrize(("call", "why", "detail"), NO_RESULT, ids=[why for _, why, _ in NO_RESULT])

@@ -22,7 +22,7 @@ def entry(series, *uses):
         ([-0.5, 250.0], Use.ABOVE_MINUS_ONE, {"range": [-0.5, 300]}),
         ([12, 365], Use.FROM_ZERO, {"range": [0, 400]}),
         ([12, 365, 365], Use.FROM_ZERO, {"range": [0, 365]}),
-        ([16, 40, 50, 60, 70, 99], Use.DESCRIBED, {"range": [9.5, 105.5]}),
+        ([16, 40, 50, 60, 70, 99], Use.DESCRIBED, {"range": [10, 100]}),
         ([0.1, 1, 2, 3, 4, 470], Use.DESCRIBED, {"range": [0, 500], "skewed": True}),
         ([10, 2, 2, 1], Use.DESCRIBED, {"levels": ["1", "2", "10"]}),
         ([True, False], Use.AS_IT_IS, {"levels": ["False", "True"]}),

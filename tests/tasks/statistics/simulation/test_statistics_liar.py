@@ -65,7 +65,7 @@ def test_a_lie_beyond_the_bound_of_its_size_is_refused_and_not_clipped(monkeypat
 
 
 def test_answers_that_waver_end_the_fit_with_one_line_on_convergence(monkeypatch):
-    with pytest.raises(lf.FitError, match=r"^no convergence after 10 sums, least of all for '.+'; drop .*$"):
+    with pytest.raises(lf.FitError, match=r"^no convergence after 20 sums, least of all for '.+'; drop .*$"):
         fit_with(monkeypatch, push=0.1, wavers=True)
 
 
