@@ -42,7 +42,8 @@ class Shown:
     `notes` tell of rows left out, merged cells, binning and large pulls. `problem` is the line of a failed
     status. `table` is the certified one, unless the result `is_released`. `pulls` are those of the members in
     a fit, by name and as far as they are known here; if all are, `unexplained` is their total. `neighbours`
-    are the analyses with nearly the same number of rows. `parts` are its further tables.
+    are the analyses with nearly the same number of rows. `parts` are its further tables. If curves have
+    their `rows` between asked times, `all_bins` has those of every bin.
     """
 
     name: str
@@ -63,6 +64,11 @@ class Shown:
     is_released: bool = False
     stratified_logrank: LogRank | None = None
     parts: tuple[Part, ...] = ()
+    all_bins: tuple[Row, ...] = ()
+
+    def in_all_bins(self) -> Shown:
+        """Return curves with a row for every bin, and not only for the asked times."""
+        return replace(self, rows=self.all_bins or self.rows, all_bins=())
 
     @property
     def rows_used(self) -> int | None:
@@ -145,6 +151,8 @@ def shown_table(
         return replace(shown, rows=tuple(with_differences(shown.rows)))
     if isinstance(analysis, Curves):
         parts = (*shown.parts, *study_survival.parts(analysis, table, plan)) if shown.rows else ()
+        if analysis.times:
+            shown = replace(shown, rows=tuple(study_curves.merged(shown.rows, analysis)), all_bins=shown.rows)
         return replace(shown, parts=parts, stratified_logrank=study_curves.log_rank(table["stratified"]))
     notes = (*shown.notes, *study_methods.notes(analysis, table, plan))
     return replace(shown, notes=notes, parts=(*shown.parts, *study_methods.parts(analysis, table)))

@@ -8,11 +8,11 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import zip_longest
+from itertools import groupby, zip_longest
 from math import erfc, exp, lgamma, log, sqrt
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure, group_names, rows_left_out
 from ledgerfed.display.numbers import readable
@@ -55,6 +55,15 @@ def _followed(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Ro
                 survival, greenwood = estimates[min(at, len(estimates) - 1)] if is_known else (None, None)
                 counts = (table[key][place][at] for key in ("at_risk", "events", "censored"))
                 yield group, end / MILLION, *counts, survival, *interval_of(survival, greenwood)
+
+
+def merged(bins: Sequence[Row], analysis: Curves) -> Iterator[Row]:
+    """Yield one row for the bins up to each asked time, and one for those after the last."""
+    asked = [time / MILLION for time in analysis.times]
+    for _, own in groupby(bins, lambda row: (row[0], sum(time < float(row[1] or 0) for time in asked))):
+        found: list[Any] = [*own]
+        counts = (sum(row[at] for row in found) for at in (3, 4))
+        yield *found[-1][:2], found[0][2], *counts, *found[-1][5:]
 
 
 def _on_fine_curves(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:

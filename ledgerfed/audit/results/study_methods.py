@@ -6,6 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from math import exp, sqrt
 from typing import Final
 
@@ -96,6 +97,25 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = ex
             )
         elif table["propensity"]["status"] != "done":
             yield "the propensity model has not fully converged, so the weights are rough"
+
+
+def released_balance(part: Part, table: Table, shown: Counter) -> Part:
+    """Return the differences with two decimals, and none of a term with a small cell in either group."""
+    totals, width = [*map(float, table["balance"])], len(part.rows)
+    arms, rows = (totals[: len(totals) // 2], totals[len(totals) // 2 :]), list[Row]()
+    for j, (term, *differences) in enumerate(part.rows):
+        cells: list[float] = []
+        for count, _, *sums in arms:
+            first, second, _ = sums[j::width]
+            if abs(second - first) < 1e-6:  # all are 0 or 1
+                cells += first, count - first
+            elif abs(second - count) < 1e-6:  # all are at the ends of the range
+                cells += (count + first) / 2, (count - first) / 2
+        is_small = any(shown(round(cell)) is None for cell in cells)
+        rows.append(
+            (term, *(None if is_small or one is None else round(float(one), 2) for one in differences))
+        )
+    return replace(part, rows=tuple(rows))
 
 
 def is_overdispersed(table: Table) -> bool:

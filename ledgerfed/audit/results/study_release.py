@@ -33,6 +33,7 @@ def released(shown: Shown) -> Shown:
     plan = shown.plan
     if plan is None or shown.is_released:
         return shown
+    shown = shown.in_all_bins()
     rule = Rule(plan.min_cell, plan.round_to or ROUND_TO)
     bare = replace(shown, rows=(), notes=(), table={}, logrank=None, pulls={}, unexplained=None)
     bare = replace(bare, stratified_logrank=None, parts=(), is_released=True)
@@ -90,5 +91,11 @@ def _with_figures(bare: Shown, exact: Shown, plan: AnalysisPlan, rule: Rule) -> 
     table |= {key: exact.table[key] for key in ("dispersion",) if key in exact.table}
     of_methods = () if plan.has_flags else study_methods.notes(analysis, exact.table, plan, rule.count)
     notes = (*study_fits.notes(analysis, complete), *of_methods, *rounded)
-    parts = tuple(part for part in exact.parts if part.name != FLOW)
+    parts = tuple(
+        study_methods.released_balance(part, exact.table, rule.count)
+        if part.name == study_methods.BALANCE
+        else part
+        for part in exact.parts
+        if part.name != FLOW
+    )
     return replace(bare, rows=exact.rows, table=table, notes=notes, parts=parts)

@@ -144,7 +144,9 @@ def numbers_at_risk(shown: Shown) -> Grid:
 
 def by_group(shown: Shown) -> dict[str, list[dict[str, Any]]]:
     """Return the rows of each curve."""
-    return {group: [*rows] for group, rows in groupby(shown.records(), lambda row: row["group"])}
+    return {
+        group: [*rows] for group, rows in groupby(shown.in_all_bins().records(), lambda row: row["group"])
+    }
 
 
 def p_value(p: float | None) -> str:

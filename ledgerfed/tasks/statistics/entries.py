@@ -7,12 +7,14 @@ from typing import Any
 
 from ledgerfed.protocol.analysis_plan import COX, Analysis, Curves, Describe, Regression, Variable
 from ledgerfed.protocol.fit_methods import CHOICES
-from ledgerfed.tasks.statistics.variables import written
+from ledgerfed.tasks.statistics.variables import variable_of, written
 
 
 def written_column(variable: Variable) -> dict[str, Any]:
     """Return a column's entry in `[columns]`."""
-    ends = [_number(end) for end in (variable.low, variable.high) if end is not None and not variable.is_date]
+    dates = variable_of(variable.name, {"date": True})
+    is_any_date = variable.is_date and (variable.low, variable.high) == (dates.low, dates.high)
+    ends = [_number(end) for end in (variable.low, variable.high) if end is not None and not is_any_date]
     entry: dict[str, Any] = {"expression": variable.expression, "range": ends, "levels": [*variable.levels]}
     entry |= {"skewed": variable.skewed, "date": variable.is_date, "visit": variable.visit}
     return {key: value for key, value in entry.items() if value}

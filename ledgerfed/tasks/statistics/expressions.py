@@ -111,14 +111,14 @@ def condition(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Fl
 def _parsed(text: str) -> ast.expr:
     if not isinstance(text, str) or not text.strip():
         raise InvalidValueError(f'an expression is a text such as "age >= 18", got {text!r:.80}')
-    if len(text) > LONGEST or visible(text) != text or {"\\", "#"} & {*text}:
-        raise _error(
-            text, "cannot be read", f"write one line of at most {LONGEST} characters, without \\ and #"
-        )
+    if len(text) > LONGEST or visible(text) != text or "\\" in text:
+        raise _error(text, "cannot be read", f"write one line of at most {LONGEST} characters, without \\")
     try:
         found = ast.parse(text.strip(), mode="eval").body
     except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
         raise _error(text, "cannot be read", f"write == to compare; {_GRAMMAR}") from error
+    if b"#" in text.strip().encode()[found.end_col_offset :]:
+        raise _error(text, "cannot be read", "leave out the comment after #")
     if sum(isinstance(node, ast.expr) for node in ast.walk(found)) > LONGEST // 4:
         raise _error(text, "has too many parts", "derive a column for some of them")
     return found
@@ -139,8 +139,14 @@ class _Evaluation:
     def __init__(self, text: str, values: Mapping[str, Floats], codebook: Codebook) -> None:
         self._text, self._values, self._codebook = text, values, codebook
         self._rows = len(next(iter(values.values()), ()))
+        self._known: dict[ast.expr, Value] = {}
 
     def value(self, node: ast.expr) -> Value:
+        if node not in self._known:  # or the work doubles at each depth
+            self._known[node] = self._value(node)
+        return self._known[node]
+
+    def _value(self, node: ast.expr) -> Value:
         if (name := _column_of(node)) is not None:
             variable = find(self._codebook, name)
             found = self._values[name] if self._rows else np.empty(0)

@@ -7,7 +7,8 @@ without the share l/m of each of the m, and their mean weight (Therneau and Gram
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from copy import copy
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,8 +16,6 @@ from numpy.typing import NDArray
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.statistics.cases import Cases
 
-_EXPONENTS: Final = 600.0
-"""A risk is at least e to the minus this of the largest in its stratum, so that no risk set vanishes."""
 _Indices = NDArray[np.intp]
 
 
@@ -42,10 +41,23 @@ class RiskSets:
         starts, ends = (np.searchsorted(keys, one, side="right") for one in (entries, exits))
         self._rows = _cover(starts, ends, len(keys))
         self._times = _ancestors(len(keys))
+        self._tied = np.ones((len(self.died), 1))
+
+    def with_risks(self, logs: Floats) -> RiskSets:
+        """Return the sets in which a row counts with its risk, as a share of the largest in each set."""
+        rows, times, found = self._rows, self._times, copy(self)
+        of_nodes, of_times = np.full(rows.shape[1], -np.inf), np.full(times.shape[0], -np.inf)
+        np.maximum.at(of_nodes, rows.col, logs[rows.row])
+        np.maximum.at(of_times, times.row, of_nodes[times.col])
+        found._rows, found._times = rows.copy(), times.copy()
+        found._rows.data = np.exp(logs[rows.row] - of_nodes[rows.col])
+        found._times.data = np.exp(of_nodes[times.col] - of_times[times.row])
+        found._tied = np.exp(logs[self.died] - of_times[self.when])[:, None]
+        return found
 
     def at_risk(self, values: Floats) -> Floats:
         """Return for each event the sum of the rows' values [n, k] in its risk set."""
-        tied = np.add.reduceat(values[self.died], self.firsts)
+        tied = np.add.reduceat(self._tied * values[self.died], self.firsts)
         whole = (self._times @ (self._rows.T @ values))[self.when]
         found: Floats = whole - self.share[:, None] * tied[self.when]
         return found
@@ -53,7 +65,7 @@ class RiskSets:
     def exposed(self, values: Floats) -> Floats:
         """Return for each row the sum of the events' values [events, k] in whose risk sets it is."""
         found: Floats = self._rows @ (self._times.T @ np.add.reduceat(values, self.firsts))
-        found[self.died] -= np.add.reduceat(values * self.share[:, None], self.firsts)[self.when]
+        found[self.died] -= self._tied * np.add.reduceat(values * self.share[:, None], self.firsts)[self.when]
         return found
 
 
@@ -67,10 +79,8 @@ class PartialLikelihood:
         if self._is_empty:
             return
         predictor = self._z @ theta + cases.offset + np.log(np.maximum(cases.weights, 1e-300))
-        largest = np.full(sets.stratum.max() + 1, -np.inf)
-        np.maximum.at(largest, sets.stratum, predictor)
-        self._risk = np.exp(np.maximum(predictor - largest[sets.stratum], -_EXPONENTS))
-        sums = sets.at_risk(self._risk[:, None] * np.column_stack([np.ones(len(z)), self._z]))
+        self._sets = sets.with_risks(predictor)
+        sums = self._sets.at_risk(np.column_stack([np.ones(len(z)), self._z]))
         self._means = sums[:, 1:] / sums[:, :1]
         self._weights = (np.bincount(sets.when, cases.weights[sets.died]) / sets.ties)[sets.when]
         self._hazard = self._weights / sums[:, 0]
@@ -85,7 +95,7 @@ class PartialLikelihood:
         if self._is_empty:
             return self._z
         sets, moments = self._sets, np.column_stack([np.ones(len(self._means)), self._means])
-        exposed = self._risk[:, None] * sets.exposed(self._hazard[:, None] * moments)
+        exposed = sets.exposed(self._hazard[:, None] * moments)
         found: Floats = exposed[:, 1:] - self._z * exposed[:, :1]
         means = (np.add.reduceat(self._means, sets.firsts) / sets.ties[:, None])[sets.when]
         found[sets.died] += sets.cases.weights[sets.died, None] * (self._z[sets.died] - means)
@@ -106,7 +116,7 @@ class PartialLikelihood:
     def _information(self, g: Floats | float) -> Floats:
         if self._is_empty:
             return np.zeros((self._z.shape[1],) * 2)
-        expected = self._risk * self._sets.exposed((g * self._hazard)[:, None])[:, 0]
+        expected = self._sets.exposed((g * self._hazard)[:, None])[:, 0]
         found: Floats = (self._z.T * expected) @ self._z - (self._means.T * (g * self._weights)) @ self._means
         return found
 
@@ -130,7 +140,7 @@ def _ancestors(leaves: int) -> Any:
 
 
 def _ones(places: list[tuple[_Indices, _Indices]], shape: tuple[int, int]) -> Any:
-    from scipy.sparse import csr_array
+    from scipy.sparse import coo_array
 
     rows, columns = map(np.concatenate, zip(*places, strict=True))
-    return csr_array((np.ones(len(rows)), (rows, columns)), shape)
+    return coo_array((np.ones(len(rows)), (rows, columns)), shape)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from decimal import Decimal
@@ -64,6 +65,7 @@ def analysis_in_words(analysis: Analysis) -> str:
     """Return an analysis with its name, in one line."""
     if isinstance(analysis, Describe):
         what = f"Table 1 of {', '.join(analysis.columns)}{_grouped(analysis.by)}"
+        what += "".join(f", {name} counted by level" for name in analysis.categorical)
     elif isinstance(analysis, Curves):
         what = (
             f"Kaplan-Meier curves of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
@@ -81,7 +83,7 @@ def analysis_in_words(analysis: Analysis) -> str:
 
 
 def _bracketed(condition: str) -> str:
-    return f"({condition})" if " or " in condition else condition
+    return f"({condition})" if re.search(r"(?<![^\W\d])or\b", condition) else condition
 
 
 def variable_in_words(variable: Variable) -> str:

@@ -44,7 +44,7 @@ from ledgerfed.protocol.totals import MAX_SIZE, DeclaredSize
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import is_missing
 from ledgerfed.tasks.statistics.derived_columns import as_entry
-from ledgerfed.tasks.statistics.formula import without_category
+from ledgerfed.tasks.statistics.formula import spelled_column, without_category
 from ledgerfed.tasks.statistics.options import GROUPS, Controls
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
 from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
@@ -97,6 +97,7 @@ def simulate_statistics(
     docs/how-to/statistics.md has the methods.
     Raises:
         InvalidValueError: the frame or an argument cannot be used.
+        NotFoundError: there is no table at the path.
         ConfigurationError: the workspace is not empty.
     """
     if privacy not in (SECURE_SUM, OPEN):
@@ -285,6 +286,8 @@ class Study(Controls):
         return pooled_plan(self._table, WrittenPlan(columns=self._columns, analysis=analyses, **controls))
 
     def _run(self, kind: str, name: str | None, /, *notes: str, **keys: Any) -> StatisticsResult:
+        if isinstance(offset := keys.get("offset"), str) and offset in (*self._table.columns, *self._columns):
+            keys["offset"] = spelled_column(offset)
         analysis = {"name": kind if name is None else name, "kind": kind, **_given(keys)}
         pooled = self._planned([analysis])
         if absent := [*pooled.absent_levels()]:
