@@ -106,6 +106,9 @@ class Study:
             words = "Updates are open: whoever may read them has every member's own figures."
         if not isinstance(plan := self.config.plan, AnalysisPlan):
             return words
+        if self.is_released and not plan.has_flags:
+            rule = release_in_words(plan).capitalize()
+            return f"{words} {rule}. Each table is rounded by itself, so their counts need not agree."
         if not plan.has_flags:
             return (
                 f"{words} These are exact: members and holders of a bundle can work out some sites' "

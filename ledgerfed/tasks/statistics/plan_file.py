@@ -28,7 +28,7 @@ _CODEBOOK: Final = """
 [columns]
 """
 _TO_FILL: Final = '# FILL IN: these are the columns of your table. Remove the "#" of those that you use.\n'
-_ANALYSES: Final = "\n# The analyses. Nobody can change or add one after the founding.\n"
+_ANALYSES: Final = "\n# The analyses. Nobody can change or add one once the plan is approved.\n"
 _EXAMPLES: Final = """\
 # FILL IN: remove the "#" of those that you want, and put in your own columns.
 

@@ -61,8 +61,14 @@ def regression_of(
         offset=offset,
         weights=_weights(entry, codebook),
         propensity=_propensity(text_of(entry, "propensity"), narrower) if "propensity" in entry else None,
-        edges=tuple(sorted({0, *default_edges(outcome.high), outcome.high})) * methods.needs_life_table,
+        edges=tuple(sorted({0, *time_edges(outcome.high), outcome.high})) * methods.needs_life_table,
     )
+
+
+def time_edges(high: int) -> list[int]:
+    """Return the inner edges of a life table; in a long range they are whole numbers, as most times are."""
+    unit = MILLION if high >= TIME_BINS * MILLION else 1
+    return [whole for edge in default_edges(high) if (whole := -(-edge // unit) * unit) < high]
 
 
 def default_edges(high: int) -> list[int]:

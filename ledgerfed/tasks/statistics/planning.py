@@ -39,6 +39,7 @@ from ledgerfed.tasks.statistics.planned_fits import (
     default_edges,
     regression_of,
     text_of,
+    time_edges,
 )
 from ledgerfed.tasks.statistics.variables import (
     Codebook,
@@ -236,9 +237,7 @@ def _curves(name: str, entry: Entry, codebook: Codebook, *, has_flags: bool) -> 
     _, high = range_from_zero(find(codebook, time), "a time")
     require_binary(find(codebook, event), "an event")
     asked = _asked_times(entry["times"], time, high) if "times" in entry else ()
-    inner = (
-        asked if has_flags and asked else (*(asked or _ticks(high) * (not has_flags)), *default_edges(high))
-    )
+    inner = (asked or default_edges(high)) if has_flags else (*(asked or _ticks(high)), *time_edges(high))
     edges = tuple(sorted({0, *inner, high}))
     return Curves(name, time, event, _by(entry, codebook), edges, () if has_flags else asked)
 

@@ -62,6 +62,8 @@ def curves_figure(shown: Shown) -> Figure:
     chart.set_xlabel(label(time), **style)
     chart.set_ylabel("survival, with 95 % interval")
     chart.tick_params(labelbottom=True)
+    if at_times is not None:
+        chart.set_xticks(_spread([row["time"] for row in at_times.records() if row["time"] <= last], last))
     below.set_title("at risk", loc="left", fontsize=10)
     _name_rows(below, [*map(label, groups)], style)
     below.tick_params(bottom=False, labelbottom=False, pad=14)
