@@ -19,7 +19,7 @@ from ledgerfed.data.modalities.recording_files import Recording
 from ledgerfed.data.modalities.waveform import SHAPES
 from ledgerfed.protocol.encoding import Settings
 
-SETTINGS: Final = ("column", "dated", "seconds", "history", "channels", "rate", "bands", "edges")
+SETTINGS: Final = ("column", "dated", "seconds", "history", "channels", "rate", "bands", "edges", "dropouts")
 CLIP: Final = 60.0
 """A recording of up to so many seconds is a clip."""
 _DATED: Final = ("auto", "start", "end")
@@ -33,7 +33,11 @@ _SPAN: Final = 512
 
 @dataclass(frozen=True, slots=True)
 class BandSettings:
-    """Windows of `seconds`, each compared with the `past` windows before it; `rate` and `edges` in Hz."""
+    """Windows of `seconds`, each compared with the `past` windows before it; `rate` and `edges` in Hz.
+
+    With `dropouts`, lost samples are looked for and left out. Federations of earlier releases lack that
+    setting, and take every number in a file for a sample.
+    """
 
     column: str
     dated: str
@@ -42,6 +46,7 @@ class BandSettings:
     channels: tuple[str, ...]
     rate: float
     edges: tuple[float, ...]
+    dropouts: bool = False
 
     @property
     def shortest(self) -> float:
@@ -74,6 +79,7 @@ class BandSettings:
             "channels": list(self.channels),
             "rate": f"{self.rate:.9g}",
             "edges": [f"{edge:.9g}" for edge in self.edges],
+            "dropouts": self.dropouts,
         }
 
 
@@ -109,7 +115,10 @@ def band_settings(options: Options, recordings: Sequence[Recording] = ()) -> Ban
         )
     channels = _channels(options, recordings)
     edges = _edges(options, rate, min(seconds, median_low(lengths) or seconds), len(channels))
-    return BandSettings(str(given.get("column", "")), dated, seconds, int(past), channels, rate, edges)
+    if not isinstance(dropouts := given.get("dropouts", False), bool):
+        options.refuse("dropouts", "true or false", dropouts)
+    column = str(given.get("column", ""))
+    return BandSettings(column, dated, seconds, int(past), channels, rate, edges, dropouts)
 
 
 def _seconds(options: Options, key: str, default: float) -> float:

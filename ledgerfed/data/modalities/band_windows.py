@@ -16,7 +16,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.band_settings import BandSettings
 from ledgerfed.data.modalities.cache import Cache, Numbers
-from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.data.modalities.dropouts import lost_samples
 from ledgerfed.data.modalities.recording_files import Recording
 from ledgerfed.data.modalities.waveform import waveform_features
 from ledgerfed.data.series.arrays import Floats
@@ -34,8 +34,8 @@ def columns_of(recording: Recording, settings: BandSettings) -> list[int | None]
 
 def features_at(
     recording: Recording, ends: Numbers, settings: BandSettings, cache: Cache
-) -> tuple[Floats, Flags]:
-    """Return the features [n, features] of the windows with these `ends`, and which have missing samples."""
+) -> tuple[Floats, Floats]:
+    """Return the features [n, features] of the windows with these `ends`, and shares lost [n, channels]."""
     import pandas as pd
 
     length = _length(recording, settings)
@@ -44,12 +44,13 @@ def features_at(
     grid = np.unique(np.concatenate(list(spans)))
     wanted = np.concatenate([ends, (grid + 1) * length])
     rows = cache.rows(recording.files, wanted, partial(_measured, recording, settings))
-    now, has_gaps = rows[: len(ends), :-1], rows[: len(ends), -1] > 0
+    now, lost = np.hsplit(rows[: len(ends)], [settings.measured])
     if not settings.past:
-        return now, has_gaps
-    running = pd.DataFrame(rows[len(ends) :, :-1]).rolling(settings.past, min_periods=LEAST_PAST).median()
+        return now, lost
+    earlier = pd.DataFrame(rows[len(ends) :, : settings.measured])
+    running = earlier.rolling(settings.past, min_periods=LEAST_PAST).median()
     usual = np.vstack([np.full(now.shape[1], np.nan), running.to_numpy()])[np.searchsorted(grid, before)]
-    return np.hstack([now, now - usual]), has_gaps
+    return np.hstack([now, now - usual]), lost
 
 
 def stretches(recording: Recording, ends: Numbers, length: int) -> Iterator[Floats]:
@@ -65,21 +66,17 @@ def _length(recording: Recording, settings: BandSettings) -> int:
 
 
 def _measured(recording: Recording, settings: BandSettings, ends: Numbers) -> Floats:
-    """Return for ascending ends [n] the features of each channel, and then 1 if samples are missing."""
+    """Return for ascending ends [n] the features of each channel, and then the share that each has lost."""
     length, columns = _length(recording, settings), columns_of(recording, settings)
     rows = []
     for windows in stretches(recording, ends, length):
-        features = [
-            waveform_features(
-                np.zeros_like(windows[:, 0]) if column is None else windows[:, column],
-                recording.rate,
-                settings.rate,
-                settings.edges,
-            )
-            for column in columns
-        ]
-        used = windows[:, [column for column in columns if column is not None]]
-        rows.append(np.column_stack([*features, ~np.isfinite(used).all(axis=(1, 2))]))
+        features, shares = [], []
+        for column in columns:
+            x = np.zeros_like(windows[:, 0]) if column is None else windows[:, column]
+            lost = lost_samples(x, recording.rate) if settings.dropouts else None
+            features.append(waveform_features(x, recording.rate, settings.rate, settings.edges, lost))
+            shares.append(np.mean(~np.isfinite(x) if lost is None else lost, axis=1))
+        rows.append(np.column_stack([*features, *shares]))
     return np.concatenate(rows)
 
 

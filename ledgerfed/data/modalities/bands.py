@@ -11,7 +11,7 @@ Rules:
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 import numpy as np
@@ -31,12 +31,12 @@ from ledgerfed.data.modalities.file_table import (
 )
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.recording_files import SUFFIXES, Recording, open_recording
-from ledgerfed.data.modalities.waveform import MOST_GAPS, USABLE
+from ledgerfed.data.modalities.waveform import MOST_GAPS, MOST_LOST, USABLE
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Settings
 
-_RECIPE: Final = "bands 1"
+_RECIPE: Final = "bands 2"
 """Changes whenever a window's features do, so that no cache holds old ones."""
 _SAMPLE: Final = 200
 """So many of the founder's recordings decide the defaults."""
@@ -49,7 +49,7 @@ class BandEnergies:
 
     def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
         """Return all settings; InvalidValueError: one is malformed, or a recording cannot be read."""
-        options = Options(self.name, SETTINGS, chosen, table)
+        options = Options(self.name, SETTINGS, {"dropouts": True, **chosen}, table)
         files = file_table(table, str(chosen.get("column", "")), SUFFIXES, "recordings")
         rows = range(0, len(files), -(-len(files) // _SAMPLE))
         return band_settings(options, [_opened(files, row) for row in rows]).pinned()
@@ -62,15 +62,18 @@ class BandEnergies:
         """Return the features; InvalidValueError: a recording cannot be read, or none has the channels."""
         plan = band_settings(Options(self.name, SETTINGS, settings, table))
         files = file_table(table, plan.column, SUFFIXES, "recordings")
-        recipe = _RECIPE, plan.seconds, plan.channels, plan.rate, plan.edges
-        cache, remarks = Cache(work.cache, recipe, plan.measured + 1), defaultdict[str, list[int]](list)
+        recipe = _RECIPE, plan.seconds, plan.channels, plan.rate, plan.edges, plan.dropouts
+        cache = Cache(work.cache, recipe, plan.measured + len(plan.channels))
+        remarks, losses = defaultdict[str, list[int]](list), dict[int, Floats]()
         used, parts, strangers = set[int](), [], []
         for row, recording, at, elapsed in recordings_in_use(files, cases, plan, remarks, work):
             used.add(row)
             if set(columns_of(recording, plan)) == {None}:
                 strangers.append(row)
             with files.blaming(row):
-                values, said = _encoded(recording, elapsed, plan, cache)
+                values, lost, said = _encoded(recording, elapsed, plan, cache)
+            if lost.any():
+                losses[row] = lost
             parts.append((at, values))
             if table.clock is Clock.NONE and len(np.unique(cases.times[at])) > 1:
                 said.append("cases at different times get the same features; give the file's start as ds")
@@ -80,7 +83,13 @@ class BandEnergies:
             raise _without_channels(files, strangers[0], plan)
         values = mean_by_case(parts, len(cases), len(plan.features))
         notes = [note for remark, rows in remarks.items() for note in files.note(rows, remark)]
-        notes = [*files.notes, *notes, *unused(files, used, cases), *cache.notes]
+        notes = [
+            *files.notes,
+            *_on_losses(files, losses, plan),
+            *notes,
+            *unused(files, used, cases),
+            *cache.notes,
+        ]
         return Encoded(plan.features, values, np.asarray(~np.isnan(values).all(axis=1)), tuple(notes))
 
 
@@ -162,26 +171,28 @@ def _dated_at_a_case(files: FileTable, cases: Cases) -> Iterator[tuple[int, floa
 
 def _encoded(
     recording: Recording, elapsed: Floats, plan: BandSettings, cache: Cache
-) -> tuple[Floats, list[str]]:
-    """Return the features of cases so many seconds after a recording's start, and remarks on it."""
+) -> tuple[Floats, Floats, list[str]]:
+    """Return the features of cases so many seconds after a recording's start, and remarks on it.
+
+    Between them stands the share of the cases' windows that each channel has lost.
+    """
     if recording.seconds < plan.shortest or recording.samples < 4:
         remark = f"not used, since they are shorter than the {plan.shortest:.3g} seconds of the lowest band"
-        return np.full((len(elapsed), len(plan.features)), np.nan), [remark]
+        return np.full((len(elapsed), len(plan.features)), np.nan), np.zeros(len(plan.channels)), [remark]
     ends = ends_of(recording, elapsed)
-    values, has_gaps = features_at(recording, ends, plan, cache)
+    values, lost = features_at(recording, ends, plan, cache)
     there = np.array([column is not None for column in columns_of(recording, plan)])
     is_unknown = np.isnan(values[:, : plan.measured]).reshape(len(ends), len(there), -1)[:, there].all(axis=2)
     lacking = [name for name, has in zip(plan.channels, there, strict=True) if not has]
     others = [name for name in recording.channels if name.casefold() not in map(str.casefold, plan.channels)]
-    window = plan.seconds * recording.rate
+    window, most = plan.seconds * recording.rate, MOST_LOST if plan.dropouts else MOST_GAPS
     remarks = {
         f"without the channels {', '.join(lacking)}, whose features are unknown": lacking,
         f"the channels {', '.join(others)} are not used, only {', '.join(plan.channels)}": others,
         f"sampled too slowly for the bands up to {plan.edges[-1]:g} Hz, so the highest are unknown": (
             recording.rate < plan.rate and USABLE * recording.rate < plan.edges[-1]
         ),
-        "samples are missing in a case's window; short gaps are bridged by straight lines": has_gaps.any(),
-        f"a channel is flat in a case's window, or lacks over {MOST_GAPS:.0%} of it, and so is unknown": (
+        f"a channel is flat in a case's window, or lacks over {most:.0%} of it, and so is unknown": (
             is_unknown.any()
         ),
         f"a case comes less than {plan.seconds:g} seconds after the start, and uses only that part; "
@@ -195,4 +206,25 @@ def _encoded(
             plan.past and (ends < (LEAST_PAST + 1) * round(window)).any()
         ),
     }
-    return values, [remark for remark, holds in remarks.items() if holds]
+    return values, lost.mean(axis=0), [remark for remark, holds in remarks.items() if holds]
+
+
+def _on_losses(files: FileTable, losses: Mapping[int, Floats], plan: BandSettings) -> tuple[str, ...]:
+    """Return a note on how much the rows with `losses` [channels] have lost, and what was done about it."""
+    if not losses:
+        return ()
+    shares = np.array([*losses.values()])
+    worst = files.names[[*losses][shares.max(axis=1).argmax()]]
+    channels = [name for name, own in zip(plan.channels, shares.T, strict=True) if own.any()]
+    done = "short gaps are bridged by straight lines"
+    if plan.dropouts:
+        done = (
+            "dropouts (gaps, zeros, a held or a rail value) are left out, and the features are those of the "
+            "valid samples; if such values are measurements, the founder sets dropouts = false"
+        )
+    return files.note(
+        losses,
+        f"samples are missing in a case's window, in the channels {', '.join(channels)}: "
+        f"{100 * shares[shares > 0].mean():.3g}% on average, and {100 * shares.max():.3g}% in {worst}; "
+        f"{done}",
+    )

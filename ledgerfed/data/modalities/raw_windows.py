@@ -4,7 +4,8 @@ Rules:
 - a case uses the files and the times that the encoder "bands" allows it, and no sample from its own time on;
 - a window is resampled after it is cut, so no filter reads past its end;
 - each channel of a window has no trend and a root mean square of 1, so gains and units make no difference;
-- a channel that is missing or flat is 0, and so is the time before a recording's start.
+- a channel that is missing or flat is 0, and so is the time before a recording's start;
+- lost samples get their expected values, which fade to 0 in a long gap, and do not count for trend and size.
 """
 
 from __future__ import annotations
@@ -21,11 +22,12 @@ from ledgerfed.data.modalities.band_settings import SETTINGS, BandSettings, band
 from ledgerfed.data.modalities.band_windows import columns_of, stretches
 from ledgerfed.data.modalities.bands import ends_of, recordings_in_use
 from ledgerfed.data.modalities.cache import Cache, Numbers
+from ledgerfed.data.modalities.dropouts import lost_samples
 from ledgerfed.data.modalities.encoder import Cases, ModalityTable, Work
 from ledgerfed.data.modalities.file_table import file_table
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.recording_files import SUFFIXES, Recording
-from ledgerfed.data.modalities.waveform import prepared
+from ledgerfed.data.modalities.waveform import prepared, valid_samples
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.encoding import Encoding
@@ -71,7 +73,7 @@ def raw_windows(
     """
     plan = band_settings(Options(encoding.encoder, SETTINGS, encoding.settings, table))
     files = file_table(table, plan.column, SUFFIXES, "recordings")
-    recipe = _RECIPE, plan.channels, plan.rate, window.samples, window.decimation
+    recipe = _RECIPE, plan.channels, plan.rate, window.samples, window.decimation, plan.dropouts
     cache = Cache(work.cache, recipe, window.channels * window.samples)
     found = np.zeros((len(cases), window.channels, window.samples), np.float32)
     for row, recording, at, elapsed in recordings_in_use(files, cases, plan, defaultdict(list), work):
@@ -92,9 +94,13 @@ def _cut(recording: Recording, plan: BandSettings, window: Window, ends: Numbers
         for channel, column in enumerate(columns):
             if column is not None:
                 # reversed, so that the last sample stays in its place at any rate
-                x, is_flat = prepared(batch[:, column, ::-1], recording.rate, rate)
-                x = x[~is_flat, : window.samples]
-                size = np.sqrt(np.mean(x * x, axis=1, keepdims=True))
-                part[~is_flat, channel, : x.shape[1]] = x / np.maximum(size, np.finfo(float).tiny)
+                recorded = batch[:, column, ::-1]
+                lost = lost_samples(recorded, recording.rate) if plan.dropouts else None
+                x, is_flat = prepared(recorded, recording.rate, rate, lost)
+                valid = valid_samples(lost, x)[:, : window.samples]
+                is_used = ~is_flat & valid.any(axis=1)
+                x, valid = x[is_used, : window.samples], valid[is_used]
+                size = np.sqrt(np.sum(x * x * valid, axis=1) / valid.sum(axis=1))[:, None]
+                part[is_used, channel, : x.shape[1]] = x / np.maximum(size, np.finfo(float).tiny)
         parts.append(part[:, :, ::-1].reshape(len(batch), -1))
     return np.concatenate(parts)

@@ -103,7 +103,7 @@ def test_wfdb_channels_are_matched_by_name_and_voltages_by_unit(tmp_path) -> Non
 
 def test_nothing_after_a_case_changes_its_features_nor_do_other_cases(tmp_path) -> None:
     one, other = noise(90), noise(90)
-    other[round(40.25 * RATE) :] = 0.9
+    other[round(40.25 * RATE) :] += 0.9
     table = listed(
         tmp_path, ("a", 1000, sound(tmp_path / "a.wav", one)), ("b", 1000, sound(tmp_path / "b.wav", other))
     )
@@ -174,7 +174,7 @@ def test_a_long_recording_at_the_time_of_its_case_needs_a_decision(tmp_path) -> 
 
 def test_gaps_silence_short_clips_and_empty_cells_are_noted(tmp_path) -> None:
     bridged, holed = noise(5), noise(5)
-    bridged[500:505], holed[500:1500] = np.nan, np.nan
+    bridged[500:505], holed[100:1900] = np.nan, np.nan
     signals = {"whole": noise(5), "bridged": bridged, "holed": holed, "flat": 0 * noise(5) + 0.3}
     rows = [(name, sound(tmp_path / f"{name}.wav", values)) for name, values in signals.items()]
     table = listed(tmp_path, *rows, ("short", sound(tmp_path / "short.wav", noise(0.1))), ("none", None))
