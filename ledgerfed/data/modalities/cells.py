@@ -11,6 +11,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Flags, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, label
 from ledgerfed.data.modalities.missing_words import may_be_code, rare_words
+from ledgerfed.data.modalities.ordered_levels import open_end
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.annotations import has_one_unit, without_marks
 from ledgerfed.data.tables.numbers import (
@@ -108,9 +109,12 @@ def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
 
 
 def has_stand_ins(cells: Iterable[str]) -> bool:
-    """Return whether any cell is a mark or a limit, as `Cells` calls them, or a word such as UNK."""
+    """Return whether any cell is a mark or a limit, as `Cells` calls them, or such as 3+ or UNK."""
     return any(
-        cell.lower() in MARKS or limit_of(cell) or (may_be_code(cell) and cell.lower() not in MISSING)
+        cell.lower() in MARKS
+        or limit_of(cell)
+        or not np.isnan(open_end(cell))
+        or (may_be_code(cell) and cell.lower() not in MISSING)
         for cell in cells
     )
 

@@ -18,7 +18,7 @@ from ledgerfed.data.modalities.variables import Variable, Variables, variables_o
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Settings
 
-_SETTINGS: Final = ("variables", "categories", "levels", "flags", "missing", BOUNDS)
+_SETTINGS: Final = ("variables", "categories", "levels", "flags", "ordered", "missing", BOUNDS)
 
 
 class StaticAttributes:
@@ -32,8 +32,12 @@ class StaticAttributes:
         found = variables_of(
             table, [*options.names("variables"), *options.names("categories"), *options.levels()]
         )
+        found = found.with_ordered(_ordered(found, options))
         variables, levels = pin_variables(found, options)
         numbers = [name for name in variables if name not in levels]
+        if not set(chosen_ordered := options.names("ordered")) <= set(numbers):
+            options.refuse("ordered", "variables that hold numbers", chosen_ordered)
+        ordered = [n for n in numbers if n in chosen_ordered or ((one := found.find(n)) and one.ordered)]
         missing = pin_codes(found, numbers, options)
         codes = chosen_codes(replace(options, given=missing))
         flags = options.names(
@@ -41,7 +45,8 @@ class StaticAttributes:
         )
         if not set(flags) <= set(numbers):
             options.refuse("flags", "variables that hold 0 and 1", flags)
-        return {"variables": variables, "levels": levels, "flags": flags, **missing}
+        pinned = {"variables": variables, "levels": levels, "flags": flags, **missing}
+        return pinned | ({"ordered": ordered} if ordered else {})
 
     def weights(self, settings: Settings) -> str:  # noqa: ARG002
         """Return "": there are no weights."""
@@ -51,7 +56,7 @@ class StaticAttributes:
         """Return the attributes; InvalidValueError: a unit has two values of one, and no times."""
         options = Options(self.name, _SETTINGS, settings, table)
         variables, flags = options.names("variables"), options.names("flags")
-        found = variables_of(table, variables)
+        found = variables_of(table, variables).with_ordered(options.names("ordered"))
         if table.clock is Clock.NONE and len(set(table.units)) < len(table.units):
             found = _joined(found, variables, options.levels())
         plan = Plan(
@@ -67,8 +72,15 @@ class StaticAttributes:
         return replace(encoded, notes=(*encoded.notes, *cleared_flags(encoded, flags, table.origin)))
 
 
+def _ordered(found: Variables, options: Options) -> list[str]:
+    """Return the chosen attributes with ordered levels, and all others that have such and are no category."""
+    categories = [found.find(name) for name in (*options.names("categories"), *options.levels())]
+    others = (name for name, one in found.named.items() if one not in categories and one.has_ordered_levels())
+    return [*options.names("ordered"), *others]
+
+
 def _is_flag(variable: Variable | None, codes: Sequence[float] | None) -> bool:
-    if variable is None:
+    if variable is None or variable.ordered:
         return False
     values, _ = without_codes(variable, codes)
     known = values[~np.isnan(values)]

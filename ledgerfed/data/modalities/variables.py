@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
@@ -12,6 +12,13 @@ from ledgerfed.data.modalities.cells import NO_LEVEL, Cells, read_cells
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.long_tables import long_columns, seems_long
+from ledgerfed.data.modalities.ordered_levels import (
+    are_classes,
+    are_grades,
+    open_end,
+    with_ends_apart,
+    with_open_ends,
+)
 from ledgerfed.data.modalities.other_names import as_missing, renaming, similar_name
 from ledgerfed.data.modalities.source import find_name, plain
 from ledgerfed.data.series.arrays import Floats
@@ -34,9 +41,28 @@ class Variable:
     rows: Codes | slice
     cells: Cells
     categorical: bool = False
+    ordered: bool = False
+
+    def has_ordered_levels(self) -> bool:
+        """Return whether it holds counts or grades with an open end, such as 0, 1, 2, 3+."""
+        cells = self.cells
+        if self.categorical or cells.codes is None or cells.texts is None or cells.limits is None:
+            return False
+        used, numbers = np.unique(cells.codes[self.rows]), cells.numbers[self.rows]
+        ends = cells.texts[used[cells.limits[used]]]
+        if not len(ends) or not are_grades(numbers) or self._has_classes():
+            return False
+        is_split = len(used) == 2 and all(np.isnan(open_end(end)) for end in ends)  # such as 0 and >0
+        return not is_split and not self._unread(cells.missing_words(self.rows)).any()
+
+    def as_ordered(self) -> Variable:
+        """Return it with its levels as numbers (`ordered_levels`)."""
+        return replace(self, cells=with_ends_apart(self.cells), ordered=True)
 
     def is_category(self) -> bool:
         """Return whether it holds words rather than numbers, which may be mistyped or missing by a word."""
+        if self.ordered or self._has_classes():
+            return not self.ordered
         if not self.has_levels() or self.categorical:
             return self.has_levels()
         missing = self.cells.missing_words(self.rows)
@@ -88,10 +114,15 @@ class Variable:
             notes.append(f"{place}: {some} stands for a missing value in {counted(rows, 'row')}")
         if rows := int(counts[limits].sum()):
             used = np.flatnonzero(limits & (counts > 0))
-            limit = cells.numbers[np.argmax(cells.codes == used[0])]
+            readings = (
+                f"{texts[at]!r} counts as {label(cells.numbers[np.argmax(cells.codes == at)])}" for at in used
+            )
+            where = counted(rows, "row")
             notes.append(
-                f"{place}: the limit stands in for a value beyond it in {counted(rows, 'row')} with "
-                f"{listed(texts[used])}; so {texts[used[0]]!r} counts as {label(limit)}"
+                f"{place}: its ordered levels are read as numbers; in {where}, {', '.join(readings)}"
+                if self.ordered
+                else f"{place}: the limit stands in for a value beyond it in {where} with "
+                f"{listed(texts[used])}; so {next(readings)}"
             )
         return notes
 
@@ -111,6 +142,12 @@ class Variable:
         dots = _dots(texts, pinned)
         names = ["" if text.lower() in NO_LEVEL or text in dots else text for text in texts]
         return codes, np.array(names, dtype=object)
+
+    def _has_classes(self) -> bool:
+        cells = self.cells
+        if cells.codes is None or cells.texts is None or cells.limits is None or not cells.limits.any():
+            return False
+        return are_classes(cells.texts[np.unique(cells.codes[self.rows])])
 
     def _unread(self, missing: Flags) -> Flags:
         """Return which of its rows have a word that is no number, and none of the `missing` texts."""
@@ -136,6 +173,11 @@ class Variables:
         if name in self.named:
             return self.named[name]
         return self.named.get(find_name(self.named, name) or "")
+
+    def with_ordered(self, names: Collection[str]) -> Variables:
+        """Return the variables, those with these `names` as ordered levels."""
+        ordered = {one.name: one.as_ordered() for one in map(self.find, names) if one is not None}
+        return replace(self, named={**self.named, **ordered})
 
     def differences(self, pinned: Sequence[str]) -> list[str]:
         """Return the notes, with those on variables that only the table has, or only the settings."""
@@ -171,7 +213,7 @@ def variables_of(table: ModalityTable, pinned: Collection[str] = ()) -> Variable
     if columns := long_columns(table, pinned):
         return _long(table, *columns)
     others = [n for n in frame.columns if frame[n].dtype.kind in "Mm" or plain(n).startswith(UNNAMED)]
-    cells = {name: read_cells(frame[name], table.doubts.get(name)) for name in frame if name not in others}
+    cells = {name: _cells(table, name) for name in frame if name not in others}
     named = {
         label(name): Variable(label(name), table, slice(None), read, frame[name].dtype == "category")
         for name, read in cells.items()
@@ -191,6 +233,10 @@ def variables_of(table: ModalityTable, pinned: Collection[str] = ()) -> Variable
     return Variables(table, named, False, tuple(notes))
 
 
+def _cells(table: ModalityTable, column: str) -> Cells:
+    return with_open_ends(read_cells(table.frame[column], table.doubts.get(column)))
+
+
 def _dots(texts: Texts, pinned: Collection[str]) -> list[str]:
     levels = {level.lower() for level in pinned}
     return [text for text in texts if text.lower() in DOTS and text.lower() not in levels]
@@ -202,7 +248,7 @@ def _long(table: ModalityTable, name_column: str, value_column: str) -> Variable
     codes = usual.astype(np.min_scalar_type(len(names)))[codes]
     ends = np.cumsum(np.bincount(codes, minlength=len(names)))
     rows = dict(zip(names, np.split(np.argsort(codes, kind="stable"), ends[:-1]), strict=True))
-    cells = read_cells(table.frame[value_column], table.doubts.get(value_column))
+    cells = _cells(table, value_column)
     notes = [f"{table.origin}, {value_column!r}: {cells.note}"] if cells.note else []
     notes += [
         f"{table.origin}: the variable {name!r} is taken for {meant!r}; if they differ, rename one"

@@ -19,7 +19,7 @@ from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
-_OF_VARIABLES: Final = ("variables", "levels", "flags", "missing")
+_OF_VARIABLES: Final = ("variables", "levels", "flags", "ordered", "missing")
 """The settings of an encoder that list its variables, or have them as keys."""
 
 
