@@ -29,8 +29,8 @@ _ALL_ERRORS = "--json has all"
 
 @with_flags(
     "files horizon level target time series hostile rounds output picture keep_unusual as_json task modality",
-    "member_col cases ignore freq agg timezone country sheet members jobs family privacy epsilon delta",
-    "predictors categories min_events ridge client python option rule top_k",
+    "member_col cases by_modality ignore freq agg timezone country sheet members jobs family privacy epsilon",
+    "delta predictors categories min_events ridge client python option rule top_k",
 )
 def simulate(
     files: options.Tables = None,
@@ -110,6 +110,14 @@ def simulate(
             rich_help_panel="Networks",
         ),
     ] = None,
+    by_modality: Annotated[
+        bool,
+        typer.Option(
+            "--by-modality",
+            help="Also compare each modality alone with all together; trains again for each.",
+            rich_help_panel="Risk",
+        ),
+    ] = False,
     **given: Annotated[Any, Scope.SIMULATION],
 ) -> None:
     """Simulate a federation on your own tables.
@@ -150,6 +158,7 @@ def simulate(
                 "plot": picture,
                 "keep_unusual": keep_unusual or None,
                 "modality": modality,
+                "by_modality": by_modality or None,
             },
             **{"member_col": member_col, "cases": cases, "freq": freq, "agg": agg},
             **{"timezone": timezone, "country": country, "sheet": sheet, "jobs": jobs, "family": family},
@@ -214,10 +223,11 @@ def simulate(
             epsilon=given["epsilon"],
             delta=given["delta"],
             settings=read_options(RISK, built_in(RISK, Scope.SIMULATION), chosen, Scope.SIMULATION),
+            by_modality=by_modality,
         )
         simulate_risk(risks, output, as_json=as_json)
         return
-    _require_absent(RISK, cases=cases)
+    _require_absent(RISK, cases=cases, by_modality=by_modality)
     read_options(FORECAST, built_in(FORECAST, Scope.SIMULATION), chosen, Scope.SIMULATION)
     settings = {
         "byzantine": dict(map(_attack, hostile or ())),

@@ -35,6 +35,7 @@ class Asked:
     epsilon: float | None = None
     delta: float | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
+    by_modality: bool = False
 
     def __post_init__(self) -> None:
         if len(self.files) != 1:
@@ -72,6 +73,8 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         "rounds": federation.rounds(),
         "members": federation.cases(),
     }
+    if asked.by_modality:
+        found["by_modality"] = federation.compare(by="modality")
     notes, lines = list(federation.notes), []
     if asked.cases is not None or output is not None:
         with warnings.catch_warnings(record=True) as warned:
@@ -93,6 +96,15 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         *risk_text.table_lines(found["compare"]),
         *federation.summary(),
     ]
+    if asked.by_modality:
+        compared += [
+            "",
+            "the federated model on each modality alone, and on all together; the gain is over all together:",
+            *risk_text.table_lines(found["by_modality"]),
+            *federation.summary(by="modality"),
+        ]
+    elif len(federation.basis.modalities) > 1:
+        compared.append("--by-modality shows what each modality adds")
     ended = f"{len(found['rounds'])} rounds; --json has them, and the odds ratios"
     if not federation.basis.is_penalised:
         compared += ["", *risk_text.ratio_lines(found["coefficients"], level, risk_text.SHOWN)]

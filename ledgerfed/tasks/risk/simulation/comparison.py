@@ -28,19 +28,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class HeldOut:
-    """Each member's test cases, and the `risks` [MODELS, cases] of models that were not trained on them."""
+    """Each member's test cases, and the `risks` [models, cases] of `models` that were not trained on them."""
 
     tests: Mapping[str, Cohort]
     risks: Mapping[str, Floats]
+    models: tuple[str, ...] = MODELS
 
-    def table(self) -> pd.DataFrame:
-        """Return a row for each member and model; an event log's figures are weighted for censoring."""
+    def table(self, other: str = LOCAL) -> pd.DataFrame:
+        """Return a row for each member and model, with its gain over the `other`.
+
+        An event log's figures are weighted for censoring.
+        """
         import pandas as pd
 
         return pd.DataFrame(
             {"member": name, **row}
             for name, test in self._measured().items()
-            for row in test.compared(self._by_model(name), LOCAL)
+            for row in test.compared(self._by_model(name), other)
         )
 
     def losses(self) -> dict[str, Losses]:
@@ -50,18 +54,18 @@ class HeldOut:
 
     def gain(self, other: str = LOCAL) -> Gain:
         """Return the members' mean gain of the federated model over another of MODELS."""
-        return gain_over_units([*self._with_both_outcomes().values()], FEDERATED, other)
+        return gain_over_units([*self.with_both_outcomes().values()], FEDERATED, other)
 
     def summary(self) -> list[str]:
         """Return sentences on the mean gain from joining, and on the members whose own gain is shown."""
-        counting = self._with_both_outcomes()
+        counting = self.with_both_outcomes()
         each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in counting.items()}
         mean = f"{self.gain().of_joining('the log loss is')}, on average over {len(each)} members"
         if others := [name for name in self.losses() if name not in counting]:
             mean += f"; without {some_of(others)}, whose cases have only one outcome"
         return [mean, *standing_out(each), *[WEIGHTED] * self._is_weighted]
 
-    def _with_both_outcomes(self) -> dict[str, Losses]:
+    def with_both_outcomes(self) -> dict[str, Losses]:
         """Return the losses of those members, if any: without an event, the lower risk always wins."""
         losses = self.losses()
         mixed = {
@@ -78,7 +82,7 @@ class HeldOut:
         return {name: Measured.of(test, weighted=weighted) for name, test in self.tests.items()}
 
     def _by_model(self, member: str) -> dict[str, Floats]:
-        return dict(zip(MODELS, self.risks[member], strict=True))
+        return dict(zip(self.models, self.risks[member], strict=True))
 
 
 def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> HeldOut:

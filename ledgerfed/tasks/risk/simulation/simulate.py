@@ -53,6 +53,7 @@ from ledgerfed.tasks.risk.model.predict import doubts, traced
 from ledgerfed.tasks.risk.model.site_differences import under_other_names, with_other_codes
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.options import GROUPS, HiddenFit, Predictors, RiskPlan
+from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModalities
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
@@ -175,7 +176,7 @@ def simulate_risk(
         *caveats(secure or risk_configuration(NAME, basis, len(cohorts))),
     )
     sites = Sites(federation.basis, cohorts, data, member_col=member_col, progress=shown, settings=settings)
-    return RiskSimulation(federation, sites, attacks, notes=notes, _done=done)
+    return RiskSimulation(federation, sites, attacks, notes=notes, _done=done, _hidden=hidden)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -187,6 +188,7 @@ class RiskSimulation:
     _attacks: Mapping[str, Attack]
     notes: tuple[str, ...]
     _done: Defences | None = None
+    _hidden: Hidden | None = None
 
     def __repr__(self) -> str:
         rounds = self._federation.rounds
@@ -252,7 +254,7 @@ class RiskSimulation:
         return traced(frame.assign(**found), rounds.decided[-1].round, to_hex(rounds.model.hash()))
 
     def compare(
-        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
+        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None, *, by: str = "model"
     ) -> pd.DataFrame:
         """Return AUROC, AUPRC, log loss and calibration by member, for local, federated and centralized.
 
@@ -260,14 +262,17 @@ class RiskSimulation:
         all of them, without the modalities that it lacks. By default the whole federation is cross-validated
         in five folds, by unit. `gain` is how much lower the log loss is than the local model's, in per cent,
         with its 95 % confidence interval from `gain-lo-95` to `gain-hi-95`.
+
+        With `by="modality"`, the rows are the federated model on each modality alone and on all together,
+        and `gain` is that over all together. This trains a further federation for each modality and fold.
         """
-        return self.held_out(outcomes, modalities).table()
+        return self._compared(outcomes, modalities, by).table()
 
     def summary(
-        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
+        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None, *, by: str = "model"
     ) -> list[str]:
-        """Return sentences on the gain from joining, measured as by `compare`."""
-        return self.held_out(outcomes, modalities).summary()
+        """Return sentences on the gain from joining, or from further modalities, measured as by `compare`."""
+        return self._compared(outcomes, modalities, by).summary()
 
     @one_thread()
     def held_out(self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None) -> HeldOut:
@@ -356,6 +361,28 @@ class RiskSimulation:
     def _cross_validated(self) -> HeldOut:
         with self._sites.progress.steps() as tell:
             return cross_validated(self._federation, self._attacks, tell)
+
+    @one_thread()
+    def _compared(
+        self, outcomes: Data | None, modalities: Mapping[str, Data] | None, by: str
+    ) -> HeldOut | ByModality:
+        if by not in ("model", "modality"):
+            raise InvalidValueError(f'by is "model" or "modality", got {by!r}')
+        whole = self.held_out(outcomes, modalities)
+        if by == "model":
+            return whole
+        return self._by_modality if outcomes is None else self._single_modalities.on_test_cases(whole)
+
+    @cached_property
+    def _single_modalities(self) -> SingleModalities:
+        with self._sites.progress.steps() as tell:
+            return SingleModalities.train(self._federation, self._attacks, self._hidden, tell)
+
+    @cached_property
+    def _by_modality(self) -> ByModality:
+        single = self._single_modalities
+        with self._sites.progress.steps() as tell:
+            return single.cross_validated(self._cross_validated, self._attacks, tell)
 
 
 def _about(cohorts: Mapping[str, Cohort]) -> Iterator[str]:
