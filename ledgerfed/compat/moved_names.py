@@ -100,6 +100,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "protocol.configuration": "Gates",
         "tasks.forecast.thresholds": "derived",
         "tasks.network.defaults": "network_resized",
+        "tasks.risk.model.founding": {"tasks.risk.model.offers": "BENT MOST_COLUMNS"},
         "tasks.risk.defaults": "fewest_steps",
         "tasks.risk.noise_defaults": "fewest_noisy",
     },

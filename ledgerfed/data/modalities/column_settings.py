@@ -33,7 +33,8 @@ class ColumnSetting:
 
     Values in `missing` are left out, and the others become `factor` × value + `offset`. `name` is the
     federation's. With `keep`, only rows that have one of these values, or none, are read. `values` are pairs
-    of a value as it is written and as it is to be read; they come first.
+    of a value as it is written and as it is to be read; they come first. With `unit_confirmed`, the member
+    has checked that its unit is the federation's.
     """
 
     name: str = ""
@@ -42,6 +43,7 @@ class ColumnSetting:
     missing: tuple[float, ...] | None = None
     keep: tuple[str, ...] = ()
     values: tuple[tuple[str, str], ...] = ()
+    unit_confirmed: bool = False
 
     @property
     def converts(self) -> bool:
@@ -90,9 +92,11 @@ def _setting(given: object, where: str) -> ColumnSetting:
         )
     if not isinstance(name, str):
         raise InvalidValueError(f"{where}: name is a text in quotes, got {name!r}")
+    if not isinstance(is_confirmed := given.get("unit_confirmed", False), bool):
+        raise InvalidValueError(f"{where}: unit_confirmed is true or false, got {is_confirmed!r}")
     missing = tuple(map(float, lists["missing"])) if "missing" in lists else None
     keep, values = tuple(map(label, lists.get("keep", ()))), _pairs(given.get("values", {}), where)
-    return ColumnSetting(name.strip(), factor, offset, missing, keep, values)
+    return ColumnSetting(name.strip(), factor, offset, missing, keep, values, is_confirmed)
 
 
 def _pairs(given: object, where: str) -> tuple[tuple[str, str], ...]:
@@ -238,6 +242,7 @@ def _in_words(setting: ColumnSetting) -> str:
         *([f"multiplied by {setting.factor:g}"] if setting.factor != 1 else []),
         *([f"{setting.offset:g} added"] if setting.offset else []),
         *([f"read as {setting.name!r}"] if setting.name else []),
+        *(["its unit is confirmed"] if setting.unit_confirmed else []),
         *([f"only rows with {listed(setting.keep)} or none"] if setting.keep else []),
     ]
     return "; ".join(said) or "unchanged"

@@ -53,7 +53,13 @@ def proposed(
     )
     data = risk_data(founder.source, founder.places)
     basis, notes = propose_basis(
-        data, options, work, publish_units=publish, coarse=coarse, from_entry=from_entry
+        data,
+        options,
+        work,
+        publish_units=publish,
+        coarse=coarse,
+        from_entry=from_entry,
+        by_descent=decisions_of(founder).by_descent,
     )
     for encoding in basis.encodings:
         modalities[encoding.name].require_weights(encoding)

@@ -6,7 +6,8 @@ from support.risk.risk_sites import sites
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import RiskData
-from ledgerfed.tasks.risk.model.founding import MOST_COLUMNS, propose_basis
+from ledgerfed.tasks.risk.model.founding import propose_basis
+from ledgerfed.tasks.risk.model.offers import MOST_COLUMNS
 from ledgerfed.tasks.risk.model.options import RiskOptions
 
 
@@ -54,15 +55,27 @@ def test_a_constant_variable_is_left_out_by_name():
 
 
 @pytest.mark.slow
-def test_many_variables_keep_their_first_statistics_within_the_width():
+def test_many_variables_keep_their_level_and_spread_within_the_width():
     rng = np.random.default_rng(0)
     rows = pd.DataFrame(rng.normal(size=(600, 100))).add_prefix("v")
     rows = rows.assign(unique_id=np.arange(600) // 20, ds=np.arange(600) % 20)
     outcomes = pd.DataFrame({"unique_id": range(30), "ds": 20, "y": np.arange(30) % 2})
     basis, notes = propose_basis(RiskData(outcomes, {"sensors": rows}), RiskOptions())
     assert len(basis.columns) == 200 <= MOST_COLUMNS
-    assert {column.feature.partition(".")[2] for column in basis.columns} == {"last", "recent"}
-    assert "further statistics are left out" in notes[-1]
+    assert {column.feature.partition(".")[2] for column in basis.columns} == {"last", "recent_std"}
+    assert "statistics are left out" in notes[-1]
+    wide, notes = propose_basis(RiskData(outcomes, {"sensors": rows}), RiskOptions(), by_descent=True)
+    assert (len(wide.columns), notes) == (700, ())
+
+
+def test_a_statistic_that_repeats_another_goes_before_one_that_does_not():
+    rng = np.random.default_rng(0)
+    rows = pd.DataFrame(rng.normal(size=(320, 45))).add_prefix("v")
+    rows = rows.assign(unique_id=np.arange(320) // 8, ds=np.arange(320) % 8)
+    outcomes = pd.DataFrame({"unique_id": range(40), "ds": 8, "y": np.arange(40) % 2})
+    basis, notes = propose_basis(RiskData(outcomes, {"sensors": rows}), RiskOptions())
+    assert {column.feature.partition(".")[2] for column in basis.columns} == {"last", "recent", "recent_std"}
+    assert "45 that repeat others" in notes[-1]
 
 
 @pytest.mark.parametrize(

@@ -107,10 +107,10 @@ def test_new_outcomes_wait_until_they_fill_a_batch():
     assert (played(run).round, run.last.fit.cases, run.last.fit.converged) == (4, 460, True)
 
 
-def test_a_member_with_a_variable_in_other_units_spends_nobody():
+def test_a_member_with_a_variable_in_doubtful_units_sends_the_others():
     run = federation([replace(COHORTS[0], left_out=frozenset({("labs", "sodium")})), *COHORTS[1:]])
-    assert not played(run).spent[0].spans
-    assert run.sat_out[0].why.startswith("labs/sodium seems to be recorded in other units")
+    assert played(run).spent[0].spans
+    assert not run.sat_out
 
 
 def test_repeated_cases_stay_with_their_patient_and_show_in_the_design_effect():

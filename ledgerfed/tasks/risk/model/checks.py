@@ -10,6 +10,7 @@ import numpy as np
 
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
+from ledgerfed.data.modalities.other_names import toml_key
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
@@ -22,6 +23,8 @@ LEVELS: Final = frozenset(("", "last", "first", "recent", "initial", "mean", "mi
 FACTOR: Final = 2.0
 FAR: Final = 3.0
 """Other units are suspected where a median is FACTOR times the centre, and beyond FAR scales from it."""
+MOVED: Final = 5.0
+"""Beyond this factor they are suspected whatever the spread, as kelvins are for degrees."""
 NEARLY_PERFECT: Final = 0.998
 FEWEST_UNITS: Final = 10
 """A feature is suspected of giving the outcome away only with so many units in each class."""
@@ -40,9 +43,15 @@ def in_other_units(
             if column is not None and (median := off_by_a_factor(column, modality.values[:, k])) is not None:
                 found[name, feature.variable] = (
                     f"{origins[name]}: {feature.variable!r} has a median of {median:.4g}, and the federation "
-                    f"expects about {usual(column):.4g}; convert it to the federation's unit"
+                    f"expects about {usual(column):.4g}; convert it to the federation's unit, "
+                    f"or if it has that, {confirming(feature.variable)}"
                 )
     return found
+
+
+def confirming(variable: str) -> str:
+    """Return how a member says that a variable has the federation's unit."""
+    return f"write {toml_key(variable)} = {{unit_confirmed = true}} into the column settings"
 
 
 def outside_ranges(
@@ -54,7 +63,7 @@ def outside_ranges(
         certain = in_other_units(basis, encoded, origins)
         for variable, line in in_other_units(as_units, encoded, origins).items():
             if variable not in certain:
-                yield f"{line} if it has another; the public range is coarse, so it is used as it is"
+                yield f"{line}. The public range is coarse, so it is used as it is"
 
 
 def leading(modality: Encoded) -> list[tuple[int, Feature]]:
@@ -83,10 +92,23 @@ def off_by_a_factor(column: Column, values: Floats) -> float | None:
     median = np.median(known, keepdims=True)
     if 1 / FACTOR < median[0] / expected < FACTOR:
         return None
+    if _is_only_moved(column, known, float(median[0]) / expected):
+        return None
     # below zero there is no room for FAR scales, so a tenth of a centre that is clearly above zero is far too
     vanishes = column.log_shift is None and abs(expected) > 2 * float(column.scale)
     vanishes = vanishes and bool(np.abs(known).max() < abs(expected) / 10)
     return float(median[0]) if vanishes or abs(standardised(column, median)[0]) > FAR else None
+
+
+def _is_only_moved(column: Column, values: Floats, factor: float) -> bool:
+    """Return whether values lie elsewhere with the usual spread, as at another operating point.
+
+    Another unit would scale the spread too. The spread of logarithms cannot tell.
+    """
+    spread = float(np.diff(np.quantile(values, [0.16, 0.84]))[0]) / 2
+    if column.log_shift is not None or not (spread > 0 and 1 / MOVED < factor < MOVED):
+        return False
+    return bool(np.log(spread / float(column.scale)) / np.log(factor) < 1 / 2)
 
 
 def usual(column: Column) -> float:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Final
@@ -13,6 +13,7 @@ import numpy.typing as npt
 from ledgerfed.data.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.modalities.same_ids import merged_note, spellings
+from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
@@ -122,24 +123,30 @@ def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Coho
     origins = {name: table.origin for name, table in tables.items()}
     if not data.has_ids:
         outcomes = by_content(outcomes, *encoded.values())
-    found = cohort_of(basis, outcomes, encoded, origins)
+    found = cohort_of(basis, outcomes, encoded, origins, data.confirmed)
     leaking = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
     notes = (*outcomes.notes, *notes_of(encoded), *leaking, *found.notes)
     return replace(found, notes=notes)
 
 
 def cohort_of(
-    basis: RiskBasis, outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
+    basis: RiskBasis,
+    outcomes: Outcomes,
+    encoded: Mapping[str, Encoded],
+    origins: Mapping[str, str],
+    confirmed: Collection[str] = (),
 ) -> Cohort:
-    """Return the cohort of one member's encoded cases; `origins` name its tables in notes."""
-    off = in_other_units(basis, encoded, origins)
+    """Return the cohort of one member's encoded cases; `origins` name its tables in notes.
+
+    No unit is doubted of the variables that the member has `confirmed`.
+    """
+    known = {(name, one.variable) for name in encoded for one in encoded[name].features}
+    asked = without(encoded, {variable for variable in known if plain(variable[1]) in confirmed})
+    off = in_other_units(basis, asked, origins)
     design = design_of(basis, without(encoded, off.keys()), len(outcomes.y))
-    notes = [
-        f"{doubt}; until then it counts as missing here, in predictions and in open updates"
-        for doubt in off.values()
-    ]
-    notes += outside_ranges(basis, encoded, origins)
-    notes += in_doubtful_units(basis, encoded, origins, outcomes.cases.units, off.keys())
+    notes = [f"{doubt}. Until then it counts as missing here" for doubt in off.values()]
+    notes += outside_ranges(basis, asked, origins)
+    notes += in_doubtful_units(basis, asked, origins, outcomes.cases.units, off.keys())
     if merged := merged_note(outcomes.cases.units, "patient or machine"):
         notes.append(f"{outcomes.origin}: {merged}")
     recorded = design_of(basis, encoded, len(outcomes.y)) if off else None

@@ -31,7 +31,7 @@ class RiskData:
     """A table of outcomes, or an event log, and the modalities by name; each a data frame, path or URL.
 
     It `is_joint` where the outcomes' table also gave a modality (`risk.model.one_table`). Unless it
-    `has_ids`, its units are the numbers of its rows.
+    `has_ids`, its units are the numbers of its rows. The member has `confirmed` some variables' units.
     """
 
     outcomes: Data
@@ -40,6 +40,7 @@ class RiskData:
     time_col: str = "ds"
     is_joint: bool = False
     has_ids: bool = True
+    confirmed: frozenset[str] = frozenset()
 
 
 def read_tables(

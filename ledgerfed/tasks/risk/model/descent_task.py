@@ -33,7 +33,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.fit_patients import DOUBTS, MOST_ANSWERS, MOST_FITS, FitPatients
 from ledgerfed.tasks.risk.model.gradients import direction_of, events_of, gradient_of
-from ledgerfed.tasks.risk.model.sum_task import cases_of, in_other_units
+from ledgerfed.tasks.risk.model.sum_task import cases_of
 from ledgerfed.tasks.risk.model.totals import in_units, totals_lacks, totals_summand
 
 
@@ -51,8 +51,6 @@ class DescentSums:
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no answer now; None if it has one."""
         cohort, descent = self.read(), standing(start.before)
-        if why := in_other_units(cohort):
-            return why
         if totals_are_due(start.before):
             return totals_lacks(cohort, start)
         if start.index in descent.rejected:

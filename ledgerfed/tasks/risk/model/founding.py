@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -16,23 +15,20 @@ from ledgerfed.data.modalities.event_log import default_every
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis
+from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.baseline import KNOTS
 from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
+from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
 
-MOST_COLUMNS: Final = 256
-"""Window statistics and deviations are added up to this width: an update grows with its square."""
 INTERVALS: Final = 4
 LIMIT: Final = 4
-BENT: Final = 2
-"""So many of a variable's statistics are offered as deviations too."""
 SHOWN: Final = 5
 _NO_WORK: Final = Work()
 
@@ -52,15 +48,6 @@ class Survey:
     notes: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class _Offer:
-    """A column that the basis may take; those of `rank` 0 always, the others by rank while there is room."""
-
-    column: Column
-    group: tuple[str, ...]
-    rank: int
-
-
 def propose_basis(
     data: RiskData,
     options: RiskOptions,
@@ -69,16 +56,17 @@ def propose_basis(
     publish_units: bool = True,
     coarse: bool = False,
     from_entry: bool = True,
+    by_descent: bool = False,
 ) -> tuple[RiskBasis, tuple[str, ...]]:
     """Return the basis that a founder's data suggest, and notes on the features that it leaves out.
 
-    `basis_of` explains `coarse`, and `survey` `from_entry`.
+    `basis_of` explains `coarse` and `by_descent`, and `survey` `from_entry`.
     Raises:
         InvalidValueError: the data cannot be used; or units are missing, and the founder publishes none.
     """
     found = survey(data, options, work, from_entry=from_entry)
     sources = [np.ones(len(found.outcomes.y), np.bool_)] if publish_units or coarse else []
-    basis, left_out = basis_of(found, sources, coarse=coarse)
+    basis, left_out = basis_of(found, sources, coarse=coarse, by_descent=by_descent)
     return basis, (*found.notes, *left_out)
 
 
@@ -121,29 +109,26 @@ def survey(
 
 
 def basis_of(
-    found: Survey, sources: Sequence[Flags], *, coarse: bool = False
+    found: Survey, sources: Sequence[Flags], *, coarse: bool = False, by_descent: bool = False
 ) -> tuple[RiskBasis, tuple[str, ...]]:
     """Return the basis, and notes; a feature's units come from the first of the `sources` that has them.
 
     Each source marks the cases of a member that publishes its units, or with `coarse` only their ranges
-    (`units.as_range`); then no source is read if all units are given by hand.
+    (`units.as_range`); then no source is read if all units are given by hand. A model that is fitted
+    `by_descent` may be wider.
     """
-    options, offers, notes = found.options, list[_Offer](), list[str]()
+    options, offers, notes = found.options, list[Offer](), list[str]()
     sources = () if coarse and _is_by_hand(found) else sources
     for encoding in found.encodings:
         modality, origin = found.encoded[encoding.name], found.tables[encoding.name].origin
         columns = _columns(encoding.name, modality, sources, options, coarse=coarse)
-        offers += _offers(encoding, modality.features, columns, options)
+        offers += offers_of(encoding, modality, columns, options, sources[0] if sources else None)
         used = {f.variable for f in modality.features if f.name in columns}
         if unused := [*dict.fromkeys(f.variable for f in modality.features if f.variable not in used)]:
             why = f"constant, or fewer than {FEWEST_VALUES} values; give `units` to keep them"
             notes.append(f"{origin}: left out {_listed(unused)} ({why})")
-    taken = _within_width(offers, max(INTERVALS, _intercepts(found)))
-    if left := len(offers) - len(taken):
-        notes.append(
-            f"{left} further statistics are left out to stay within {MOST_COLUMNS} columns; choose "
-            "`variables` or `statistics` to have others"
-        )
+    taken, on_width = within_width(offers, max(INTERVALS, _intercepts(found)), by_descent=by_descent)
+    notes += on_width
     groups = [*dict.fromkeys(offer.group for offer in taken)]
     if len(groups) > MAX_GROUPS:
         taken = [replace(offer, group=offer.group[:2]) for offer in taken]
@@ -276,37 +261,9 @@ def _spread(column: Column) -> float:
     return float(column.scale) * (1.0 if column.log_shift is None else float(np.exp(float(column.centre))))
 
 
-def _offers(
-    encoding: Encoding, features: Sequence[Feature], columns: Mapping[str, Column], options: RiskOptions
-) -> Iterator[_Offer]:
-    """Yield a modality's columns, and for a variable's first statistics the size of their deviation."""
-    seen, of_windows = Counter[str](), encoding.encoder == "window"
-    for feature in (feature for feature in features if feature.name in columns):
-        column, is_statistic = columns[feature.name], of_windows and feature.scale is not Scale.FLAG
-        rank, kind = (seen[feature.variable], feature.statistic) if is_statistic else (0, "")
-        seen[feature.variable] += 1
-        yield _Offer(column, (encoding.name, Shape.LINEAR, kind), 2 * rank)
-        bends = options.nonlinear and not options.is_plain and rank < BENT
-        if bends and feature.scale in (Scale.MEASUREMENT, Scale.SCORE):
-            yield _Offer(
-                replace(column, shape=Shape.DEVIATION), (encoding.name, Shape.DEVIATION), 2 * rank + 3
-            )
-
-
-def _within_width(offers: Sequence[_Offer], intercepts: int) -> list[_Offer]:
-    """Return the offers of as many ranks as fit; InvalidValueError: there is none, or far too many."""
-    by_rank, taken = Counter(offer.rank for offer in offers), {0}
-    if not 0 < by_rank[0] <= MAX_WIDTH - intercepts:
-        raise InvalidValueError(
-            f"the modalities give {by_rank[0]} features that vary, and a risk model takes 1 to "
-            f"{MAX_WIDTH - intercepts}; check the tables, or choose `variables`"
-        )
-    for rank in sorted(by_rank):
-        if sum(by_rank[other] for other in {*taken, rank}) <= MOST_COLUMNS:
-            taken.add(rank)
-    return [offer for offer in offers if offer.rank in taken]
-
-
 def _listed(names: Sequence[str]) -> str:
     more = f" and {len(names) - SHOWN} more" if len(names) > SHOWN else ""
     return ", ".join(map(repr, names[:SHOWN])) + more
+
+
+keep_released(__name__)

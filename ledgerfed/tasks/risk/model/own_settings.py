@@ -21,7 +21,7 @@ import numpy as np
 from ledgerfed.data.modalities.column_settings import ColumnSettings, column_settings, with_settings
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import label, labels, listed
-from ledgerfed.data.modalities.source import Data, Source
+from ledgerfed.data.modalities.source import Data, Source, plain
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -89,8 +89,14 @@ class OwnSettings:
 
     def applied(self, data: RiskData) -> RiskData:
         """Return the data with each table to be opened by its settings."""
-        return replace(
-            data, outcomes=self.table(OUTCOMES, data.outcomes), modalities=self.each(data.modalities)
+        outcomes, modalities = self.table(OUTCOMES, data.outcomes), self.each(data.modalities)
+        return replace(data, outcomes=outcomes, modalities=modalities, confirmed=self.confirmed())
+
+    def confirmed(self, member: str = _EVERYBODY) -> frozenset[str]:
+        """Return the variables whose units a member has confirmed, by their `plain` names."""
+        tables = (one for name in (_EVERYBODY, member) for one in self.tables.get(name, {}).values())
+        return frozenset(
+            plain(one.name or own) for table in tables for own, one in table.items() if one.unit_confirmed
         )
 
     def cases(self, basis: RiskBasis, cases: Data | None) -> Data | None:

@@ -18,7 +18,7 @@ from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.other_names import renaming, similar_name, toml_key
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
-from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, leading, usual
+from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, confirming, leading, usual
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, standardised
 
 LEAST_FACTOR: Final = 1.2
@@ -55,7 +55,8 @@ def in_doubtful_units(
                     f"{origins[name]}: {feature.variable!r} has a median of {np.median(values[known]):.4g}, "
                     f"and the federation expects about {usual(column):.4g}. It is used as it is; if its unit "
                     f"is another, convert it in the column settings: {toml_key(feature.variable)} = "
-                    f"{{factor = F}}, with the units' exact F, here about {1 / factor:.2g}"
+                    f"{{factor = F}}, with the units' exact F, here about {1 / factor:.2g}. If it is "
+                    f"not, {confirming(feature.variable)}"
                 )
 
 

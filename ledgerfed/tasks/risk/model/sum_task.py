@@ -66,8 +66,6 @@ class RiskSums:
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no batch now; None if it has one."""
         cohort = self.read()
-        if why := in_other_units(cohort):
-            return why
         if totals_are_due(start.before):
             return totals_lacks(cohort, start)
         fresh, privacy = _fresh(cohort, start), start.before.privacy
@@ -104,16 +102,6 @@ class RiskSums:
 
     def _turn(self, unit: str) -> bytes:
         return hmac.digest(self.secret, b"batch " + unit.encode(), "sha256")
-
-
-def in_other_units(cohort: Cohort) -> str | None:
-    """Return why a member with a variable in other units sends nothing; None if it has none."""
-    if not cohort.left_out:
-        return None
-    return (
-        f"{'/'.join(min(cohort.left_out))} seems to be recorded in other units, and a sum cannot be "
-        "taken back: this member sends nothing until the variable is converted or removed"
-    )
 
 
 def update_of(batch: Cohort, basis: RiskBasis, before: BatchStart) -> tuple[int, ...]:

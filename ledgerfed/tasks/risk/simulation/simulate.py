@@ -141,9 +141,14 @@ def simulate_risk(
     if hidden is None:
         basis, left_out = basis_of(found, [] if publish_units is False else sources)
     else:
-        basis, left_out = basis_of(found, sources, coarse=not publish_units)
+        basis, left_out = basis_of(
+            found, sources, coarse=not publish_units, by_descent=not (hidden.one_pass or hidden.noise)
+        )
     found = as_pinned(found, basis)
-    cohorts = {name: member_cohort(basis, found, name, cases) for name, cases in members.items()}
+    cohorts = {
+        name: member_cohort(basis, found, name, cases, settings.confirmed(name))
+        for name, cases in members.items()
+    }
     origins = {name: table.origin for name, table in found.tables.items()}
     doubtful = [
         *found.outcomes.notes,

@@ -203,7 +203,9 @@ def encoded_of(encoded: Mapping[str, Encoded], cases: Flags) -> dict[str, Encode
     return {name: replace(e, values=e.values[cases], present=e.present[cases]) for name, e in encoded.items()}
 
 
-def member_cohort(basis: RiskBasis, found: Survey, member: str, cases: Flags) -> Cohort:
-    """Return the cohort of a member with these cases."""
+def member_cohort(
+    basis: RiskBasis, found: Survey, member: str, cases: Flags, confirmed: frozenset[str] = frozenset()
+) -> Cohort:
+    """Return the cohort of a member with these cases, which has `confirmed` some variables' units."""
     origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}
-    return cohort_of(basis, found.outcomes[cases], encoded_of(found.encoded, cases), origins)
+    return cohort_of(basis, found.outcomes[cases], encoded_of(found.encoded, cases), origins, confirmed)
