@@ -18,8 +18,7 @@ from ledgerfed.data.modalities.encoder import Cases, Encoded, Feature, ModalityT
 from ledgerfed.data.modalities.history import History
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.ranges import Ranges
-from ledgerfed.data.modalities.tabular import Plan, encode_variables
-from ledgerfed.data.modalities.variables import variables_of
+from ledgerfed.data.modalities.tabular import Plan, encode_variables, kept_variables
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Settings
@@ -41,7 +40,7 @@ class Autoregression:
         """Return all settings; InvalidValueError: one is malformed, or the table has no times or numbers."""
         options = Options(self.name, _SETTINGS, chosen, table)
         _plan(options)
-        found = variables_of(table, options.names("variables"))
+        found = kept_variables(table, options.names("variables"))
         variables, levels = pin_variables(found, options)
         numbers = [name for name in variables if name not in levels]
         if not numbers or (levels and "variables" in chosen):
@@ -62,7 +61,7 @@ class Autoregression:
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the parameters; InvalidValueError: a variable holds something else than numbers."""
         plan = _plan(Options(self.name, _SETTINGS, settings, table))
-        return encode_variables(variables_of(table, plan.variables), cases, plan, work)
+        return encode_variables(kept_variables(table, plan.variables), cases, plan, work)
 
 
 def _plan(options: Options) -> Plan:

@@ -103,8 +103,12 @@ def time_text(time: float, timed: Timed) -> str:
 
 
 def _seconds(dates: pd.Series) -> Floats:
-    instants = (dates if dates.dt.tz is None else dates.dt.tz_convert(None)).to_numpy("datetime64[us]")
-    seconds: Floats = instants.view(np.int64) / _MICROSECONDS
+    naive = dates if dates.dt.tz is None else dates.dt.tz_convert(None)
+    is_finer = naive.dtype == "datetime64[ns]"  # numpy's own cast takes several times as long
+    instants = naive.to_numpy(None if is_finer else "datetime64[us]")
+    seconds = np.empty(len(instants))
+    np.floor_divide(instants.view(np.int64), 1000 if is_finer else 1, out=seconds, casting="unsafe")
+    seconds /= _MICROSECONDS
     seconds[np.isnat(instants)] = np.nan
     return seconds
 

@@ -69,15 +69,17 @@ def lists_events(table: ModalityTable, expected: Collection[str] = ()) -> bool:
     """Return whether a table is one of events; as one of attributes, it would have the `expected` units."""
     import pandas as pd
 
-    if is_meds(table.frame.columns) or (table.clock is not Clock.NONE and np.isneginf(table.times).any()):
+    if is_meds(table.frame.columns) or (table.clock is not Clock.NONE and (table.times == -np.inf).any()):
         return True
     if long := long_columns(table, ()):
-        if len({*table.units}) < LEAST_UNITS:  # no code could be published, and "window" counts the rows
-            return False
         cells = read_cells(table.frame[long[1]])
         bare = (cells.numbers == 1) | np.isnan(cells.numbers)
         if cells.words is not None and cells.words.sum() > 1:
             bare &= ~cells.words[cells.codes]
+        if 2 * np.count_nonzero(bare) <= len(bare):
+            return False
+        if len({*table.units}) < LEAST_UNITS:  # no code could be published, and "window" counts the rows
+            return False
         return bool(
             2 * pd.Series(bare).groupby(coded(table.frame[long[0]])[0]).transform("all").sum() > len(bare)
         )

@@ -72,6 +72,12 @@ def _numbers(options: Options, key: str, expected: str) -> dict[str, list[float]
     return {name: some.tolist() for name, some in codes.items()}
 
 
+def codes_outside(values: Floats, bounds: Sequence[float]) -> list[float]:
+    """Return the usual codes among the values that lie outside the bounds, ascending."""
+    outside = values[(values < bounds[0]) | (values > bounds[1])]
+    return [code for code in CODES.tolist() if is_code(outside, code).any()] if len(outside) else []
+
+
 def without_codes(
     variable: Variable, codes: Sequence[float] | None, bounds: Sequence[float] | None = None
 ) -> tuple[Floats, list[str]]:
@@ -84,8 +90,7 @@ def without_codes(
                 f"{place}: {label(code)} stands for a missing value, and is left out in "
                 f"{counted(int(same.sum()), 'row')}; the setting 'missing' lists such codes"
             )
-    outside = values[(values < bounds[0]) | (values > bounds[1])] if bounds else values[:0]
-    for code in CODES[[is_code(outside, code).any() for code in CODES]] if len(outside) else ():
+    for code in codes_outside(values, bounds) if bounds else ():
         same = is_code(values, code)
         values = np.where(same, np.nan, values)
         notes.append(

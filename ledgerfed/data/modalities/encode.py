@@ -16,6 +16,7 @@ import numpy as np
 from ledgerfed.data.modalities import image_files, recording_files
 from ledgerfed.data.modalities.clocks import require_same_clock, time_text
 from ledgerfed.data.modalities.code_lists import lists_events
+from ledgerfed.data.modalities.code_settings import chosen_bounds, chosen_codes, codes_outside
 from ledgerfed.data.modalities.durations import duration_text
 from ledgerfed.data.modalities.encoder import (
     Cases,
@@ -27,10 +28,12 @@ from ledgerfed.data.modalities.encoder import (
     Work,
 )
 from ledgerfed.data.modalities.event_rows import BIRTH
-from ledgerfed.data.modalities.labels import counted, label, positions
+from ledgerfed.data.modalities.labels import among, counted, label
 from ledgerfed.data.modalities.named import named_in
+from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.redcap import is_export, tidied
 from ledgerfed.data.modalities.registry import load_encoder
+from ledgerfed.data.modalities.tabular import kept_variables
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.protocol.encoding import Encoding, Settings
 
@@ -88,6 +91,20 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
     return Encoded(found.features, found.values, found.present, tuple(dict.fromkeys(notes)))
 
 
+def has_codes_outside(encoding: Encoding, table: ModalityTable) -> bool:
+    """Return whether the encoding's bounds may leave out a value of the table; False only if they do not."""
+    if encoding.encoder != "window":  # the others' tables are short, or have no one column of values
+        return True
+    settings = encoding.settings
+    found = kept_variables(_prepared(encoding.encoder, table, settings), settings["variables"])
+    options = Options(encoding.encoder, settings, settings, table)
+    return any(
+        {*codes_outside(variable.numbers(), bounds)} - {*chosen_codes(options).get(name, ())}
+        for name, bounds in chosen_bounds(options).items()
+        if (variable := found.find(name)) is not None
+    )
+
+
 def _require_named(encoding: Encoding, found: Encoded) -> None:
     """Raise ConfigurationError for a feature of anything that the member was not shown."""
     shown = {*named_in(encoding.settings), *[BIRTH] * bool(encoding.settings.get("age"))}
@@ -115,7 +132,7 @@ def _pinnable(value: Any) -> Any:
 
 def _prepared(kind: str, table: ModalityTable, settings: Settings) -> ModalityTable:
     """Return the table as an encoder takes it: only "events" knows rows without a time among others."""
-    if kind != _EVENTS and table.clock is not Clock.NONE and (static := np.isneginf(table.times)).any():
+    if kind != _EVENTS and table.clock is not Clock.NONE and (static := table.times == -np.inf).any():
         note = f"{table.origin}: left out {counted(int(static.sum()), 'row')} without a time"
         table = replace(table[~static], notes=(*table.notes, note))
     if kind not in _OF_VARIABLES or not is_export(table.frame):
@@ -168,7 +185,7 @@ def _unmatched(table: ModalityTable, cases: Cases) -> Iterator[str]:
     """Yield a note on the rows whose unit has no case; InvalidValueError: those are all rows."""
     if not len(cases) or not len(table.units):
         return
-    strangers = positions(list(set(cases.units)), table.units) < 0
+    strangers = ~among(list(set(cases.units)), table.units)
     if strangers.all():
         raise InvalidValueError(
             f"no id of {table.origin} is that of a case: it has such as {table.units[0]!r}, "

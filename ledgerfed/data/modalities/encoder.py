@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 import numpy as np
 import numpy.typing as npt
@@ -62,6 +62,7 @@ class ModalityTable:
     `frame` has the other columns. `origin` names the table in messages, and `folder` is where relative paths
     of recordings and images start. `notes` say what was not read as it stands. `zoned` is as in `Cases`.
     `doubts` say of some columns why their cells must not be taken for numbers, such as an ambiguous 1.234.
+    `kept` holds what the built-in encoders have derived from these rows; a copy begins without it.
     """
 
     origin: str
@@ -73,6 +74,7 @@ class ModalityTable:
     notes: tuple[str, ...] = ()
     zoned: bool | None = None
     doubts: Mapping[str, str] = field(default_factory=dict)
+    kept: dict[object, Any] = field(default_factory=dict, init=False, repr=False)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> ModalityTable:
         frame = self.frame.iloc[chosen].reset_index(drop=True)

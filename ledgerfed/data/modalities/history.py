@@ -82,7 +82,10 @@ class Alignment:
         for one in series:
             units = self._of_row[one.rows]
             used = (units >= 0) & (keep_empty | ~np.isnan(one.values))
-            keys = sort_keys(units[used] + len(batch) * self._units, self._times[one.rows][used])
+            times = (
+                self._times[one.rows][used] if isinstance(one.rows, slice) else self._times[one.rows[used]]
+            )
+            keys = sort_keys(units[used] + len(batch) * self._units, times)
             batch[one.name] = keys, one.values[used]
             size += len(keys) + len(self._now)
             if size >= _BATCH:

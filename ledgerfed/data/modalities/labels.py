@@ -6,12 +6,13 @@ import re
 import unicodedata
 from collections.abc import Iterable
 from decimal import Decimal
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.data.modalities.encoder import Texts
+from ledgerfed.data.modalities.distinct import for_each
+from ledgerfed.data.modalities.encoder import Flags, Texts
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -37,9 +38,17 @@ def coded(column: pd.Series) -> tuple[Codes, Texts]:
     """Return each cell's place among the different labels, and those; an empty cell has the label ""."""
     import pandas as pd
 
-    codes, different = pd.factorize(column)
-    merged, names = pd.factorize(np.array([*map(label, different.tolist()), ""], dtype=object))
-    return merged[codes], names
+    names = np.empty(0, object)
+
+    def places(cells: pd.Series | npt.NDArray[Any]) -> Codes:
+        nonlocal names
+        codes, different = pd.factorize(cells)
+        merged, names = pd.factorize(np.array([*map(label, different.tolist()), ""], dtype=object))
+        return np.asarray(merged[codes])
+
+    is_plain = isinstance(column.dtype, np.dtype) and column.dtype.kind in "Oiu"
+    codes = for_each(column.to_numpy(), places) if is_plain else places(column)
+    return codes, names
 
 
 def labels(column: pd.Series) -> Texts:
@@ -52,8 +61,13 @@ def positions(known: Iterable[str], wanted: Texts) -> Codes:
     """Return the place of each wanted label among the `known` ones, which differ; -1 if it is not there."""
     import pandas as pd
 
-    found: Codes = pd.Index(known, dtype=object).get_indexer(pd.Index(wanted, dtype=object, copy=False))
-    return found
+    index = pd.Index(known, dtype=object)
+    return for_each(np.asarray(wanted, object), lambda some: index.get_indexer(pd.Index(some, dtype=object)))
+
+
+def among(known: Iterable[str], wanted: Texts) -> Flags:
+    """Return whether each wanted label is one of the `known` ones, which differ."""
+    return for_each(wanted, lambda some: positions(known, some) >= 0)
 
 
 def listed(names: Iterable[object]) -> str:

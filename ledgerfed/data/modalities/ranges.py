@@ -73,11 +73,12 @@ class Ranges:
 
     def comoment(self, x: Floats, y: Floats) -> Floats:
         """Return each range's sum of (x - mean of x)(y - mean of y)."""
+        both = (x,) if x is y else (x, y)
         if self.origins is None:
-            return self._folded((x, y, np.zeros(len(x))), _merged_moments)[2]
-        dx, dy = x - x[self.origins.begins], y - y[self.origins.begins]
-        sum_x, sum_y, products = (self._running(self.origins, terms, "cumsum") for terms in (dx, dy, dx * dy))
-        return products - sum_x * sum_y / self.counts
+            return self._folded((*both, np.zeros(len(x))), _merged_moments)[-1]
+        steps = [one - one[self.origins.begins] for one in both]
+        *sums, products = (self._running(self.origins, t, "cumsum") for t in (*steps, steps[0] * steps[-1]))
+        return products - sums[0] * sums[-1] / self.counts
 
     def _running(self, origins: Origins, x: Floats, how: str) -> Floats:
         import pandas as pd
@@ -107,5 +108,7 @@ class Ranges:
 
 
 def _merged_moments(a: _Parts, b: _Parts, m: Any, n: int) -> _Parts:
-    dx, dy, share = b[0] - a[0], b[1] - a[1], n / (m + n)
-    return a[0] + dx * share, a[1] + dy * share, a[2] + b[2] + dx * dy * (m * share)
+    """Join the means of one or two arrays, and their comoment."""
+    steps, share = [later - mean for mean, later in zip(a[:-1], b[:-1], strict=True)], n / (m + n)
+    means = (mean + step * share for mean, step in zip(a, steps, strict=False))
+    return *means, a[-1] + b[-1] + steps[0] * steps[-1] * (m * share)

@@ -38,7 +38,8 @@ def read_modality(
     source = open_with_ids(name, data, (id_col, member_col), time_col, query)
     id_col = source.require(id_col, "the id of the patient or machine")
     codes, names = coded(source.frame[id_col])
-    times = _times(source, time_col, names[codes])
+    units = names[codes]
+    times = _times(source, time_col, units)
     frame = source.frame.drop(columns=[id_col, *filter(None, map(source.find, (time_col, member_col)))])
     if not len(frame.columns):
         raise InvalidValueError(
@@ -55,7 +56,7 @@ def read_modality(
     table = ModalityTable(
         source.origin,
         frame,
-        names[codes],
+        units,
         times.values,
         times.clock,
         source.folder,
@@ -78,6 +79,8 @@ def _times(source: Source, time_col: str, units: Texts) -> Times:
         return Times(np.full(len(frame), -np.inf), Clock.NONE)
     times = source.times(time_col, -np.inf)
     static = np.isnan(times.values)
-    if static.any() and not is_meds(frame.columns):
+    if not static.any():
+        return times
+    if not is_meds(frame.columns):
         static &= is_export(frame) and at_entry(frame, units)
     return replace(times, values=np.where(static, -np.inf, times.values))

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
 from ledgerfed.data.modalities.categories import flag_features, flags, level_numbers
 from ledgerfed.data.modalities.code_settings import without_codes
-from ledgerfed.data.modalities.encoder import Cases, Encoded, Feature, Work
+from ledgerfed.data.modalities.encoder import Cases, Encoded, Feature, ModalityTable, Work
 from ledgerfed.data.modalities.history import Alignment, History, Series
-from ledgerfed.data.modalities.variables import Variables
+from ledgerfed.data.modalities.long_tables import long_columns
+from ledgerfed.data.modalities.variables import Variables, variables_of
 from ledgerfed.data.series.arrays import Floats
 
 
@@ -33,6 +34,15 @@ class Plan:
     keep_empty: bool = False
     codes: Mapping[str, Sequence[float]] = field(default_factory=dict)
     bounds: Mapping[str, Sequence[float]] = field(default_factory=dict)
+
+
+def kept_variables(table: ModalityTable, pinned: Collection[str]) -> Variables:
+    """Return `variables_of`; a table's rows are sorted into variables once, for settling and encoding."""
+    form = long_columns(table, pinned)
+    if form not in table.kept:
+        table.kept[form] = variables_of(replace(table), pinned)  # of a copy, so that no cycle holds the rows
+    kept: Variables = table.kept[form]
+    return kept
 
 
 def encode_variables(found: Variables, cases: Cases, plan: Plan, work: Work) -> Encoded:

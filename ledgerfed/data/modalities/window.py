@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Final
 
 import numpy as np
@@ -15,8 +16,7 @@ from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, Mo
 from ledgerfed.data.modalities.history import History
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.ranges import Ranges
-from ledgerfed.data.modalities.tabular import Plan, encode_variables
-from ledgerfed.data.modalities.variables import variables_of
+from ledgerfed.data.modalities.tabular import Plan, encode_variables, kept_variables
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import BOUNDS, Settings
 
@@ -35,7 +35,7 @@ _SETTINGS: Final = (
 _RECENT, _MOST_RECENT = 10, 1_000_000
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class _Window:
     """A history with its `size` of recent values, and the `unit` of time: a day, or 1 for numbers."""
 
@@ -59,6 +59,10 @@ class _Window:
     def initial(self) -> Ranges:
         return replace(self.whole, high=np.minimum(self.whole.high, self.whole.low + self.size))
 
+    @cached_property
+    def recent_mean(self) -> Floats:
+        return self.recent.mean(self.values)
+
     def std(self, ranges: Ranges) -> Floats:
         squares = np.maximum(ranges.comoment(self.values, self.values), 0.0)
         return np.sqrt(_ratio(squares, (ranges.counts - 1).astype(np.float64)))
@@ -71,10 +75,10 @@ class _Window:
 _STATISTICS: Final[dict[str, Callable[[_Window], Floats]]] = {
     "last": lambda w: w.history.last(),
     "first": lambda w: w.values[w.whole.low],
-    "recent": lambda w: w.recent.mean(w.values),
+    "recent": lambda w: w.recent_mean,
     "initial": lambda w: w.initial.mean(w.values),
     # Both means by the same arithmetic, so that a short history has changed by exactly 0.
-    "change": lambda w: w.recent.mean(w.values) - replace(w.initial, origins=None).mean(w.values),
+    "change": lambda w: w.recent_mean - replace(w.initial, origins=None).mean(w.values),
     "mean": lambda w: w.whole.mean(w.values),
     "min": lambda w: w.whole.least(w.values),
     "max": lambda w: -w.whole.least(-w.values),
@@ -95,7 +99,7 @@ class WindowStatistics:
         """Return all settings; InvalidValueError: one is malformed, or the table has no times or values."""
         options = Options(self.name, _SETTINGS, chosen, table)
         window_plan(options)
-        found = variables_of(
+        found = kept_variables(
             table, [*options.names("variables"), *options.names("categories"), *options.levels()]
         )
         variables, levels = pin_variables(found, options)
@@ -114,7 +118,7 @@ class WindowStatistics:
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the statistics; InvalidValueError: a variable of numbers holds something else."""
         plan = window_plan(Options(self.name, _SETTINGS, settings, table))
-        return encode_variables(variables_of(table, plan.variables), cases, plan, work)
+        return encode_variables(kept_variables(table, plan.variables), cases, plan, work)
 
 
 def window_settings(options: Options) -> Settings:

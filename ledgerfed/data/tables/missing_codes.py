@@ -53,6 +53,9 @@ def coded(values: Floats, fewest: int = _FEWEST) -> Booleans:
 
 def codes_among(values: Floats, fewest: int = _FEWEST) -> list[float]:
     """Return the different codes that `coded` finds, ascending."""
+    ends = np.array([np.fmin.reduce(values, initial=np.inf), np.fmax.reduce(values, initial=-np.inf)])
+    if not is_code(ends, _nearest(ends)).any():  # a code lies beyond all real values
+        return []
     return [float(code) for code in np.unique(_nearest(values[coded(values, fewest)]))]
 
 

@@ -28,8 +28,8 @@ def column_marks(design: Design, rows: RiskRows, basis: RiskBasis, least: int) -
     present = design.present[:, modality_of_columns(basis)]
     sides = dict(_of_flags(design.X, present, outcomes, basis, least))
     cut, marks = at_limit(design.X, basis).sum(0), []
-    for j, has in enumerate(present.T):
-        values, kind = design.X[has, j], Values.AS_THEY_ARE
+    for j, (column, has) in enumerate(zip(design.X.T.copy(), present.T.copy(), strict=True)):
+        values, kind = column[has], Values.AS_THEY_ARE
         if not (differing := int((values != np.median(values)).sum()) if len(values) else 0):
             kind = Values.UNIFORM
         elif cut[j] >= least:
@@ -65,9 +65,9 @@ def _seen(outcomes: Counts, least: int) -> int:
 
 def _of_threshold(values: Floats, outcomes: Counts, least: int) -> tuple[int, int]:
     """Return the outcomes above and below a threshold; cases on it may have both."""
-    recorded = values != 0
-    for chosen, fewest in ((slice(None), least), (recorded, max(least, FEWEST_RECORDED))):
-        ones, zeros = (values[chosen][outcomes[chosen] & kind > 0] for kind in (EVENTS, NON_EVENTS))
+    recorded, of_kind = values != 0, [outcomes & kind > 0 for kind in (EVENTS, NON_EVENTS)]
+    for chosen, fewest in ((True, least), (recorded, max(least, FEWEST_RECORDED))):
+        ones, zeros = (values[chosen & has] for has in of_kind)
         if min(len(ones), len(zeros)) < fewest:
             return (BOTH, BOTH) if chosen is recorded else (0, 0)
         if ones.min() >= zeros.max() and ones.max() > zeros.min():

@@ -12,6 +12,7 @@ from ledgerfed.data.modalities.encode import encode
 from ledgerfed.data.modalities.encoder import Cases, Encoded, ModalityTable, Work
 from ledgerfed.data.modalities.entry import read_entries
 from ledgerfed.data.modalities.event_log import at_risk
+from ledgerfed.data.modalities.labels import among
 from ledgerfed.data.modalities.named import categories_in
 from ledgerfed.data.modalities.outcomes import Outcomes, read_outcomes
 from ledgerfed.data.modalities.read import Data, read_modality
@@ -49,13 +50,21 @@ def read_tables(
     time_col: str,
     member_col: str | None = None,
     settings: Mapping[str, Settings] | None = None,
+    kept: Tables | None = None,
 ) -> Tables:
-    """Read each modality for its encoder's `settings`; InvalidValueError: none, or one is unreadable."""
+    """Read each modality that is not `kept`, for its encoder's `settings`.
+
+    Raises:
+        InvalidValueError: there is none, or one is unreadable.
+    """
     if not isinstance(modalities, Mapping) or not modalities:
         got = "none" if isinstance(modalities, Mapping | None) else f"a {type(modalities).__name__}"
         raise InvalidValueError(f"a risk needs modalities by name, such as labs=labs.csv; got {got}")
     tables = {}
     for name, data in modalities.items():
+        if kept and name in kept:
+            tables[name] = kept[name]
+            continue
         own = with_categories(data, categories_in((settings or {}).get(name) or {}))
         tables[name] = read_modality(name, own, id_col=id_col, time_col=time_col, member_col=member_col)
     return tables
@@ -142,10 +151,8 @@ def encode_asked(
 
 def theirs(tables: Tables, cases: Cases) -> Tables:
     """Return the rows of the cases' units, of the tables that have any."""
-    import pandas as pd
-
-    asked = {*cases.units}
-    rows = {name: pd.Series(t.units, dtype=object).isin(asked).to_numpy() for name, t in tables.items()}
+    asked = [*dict.fromkeys(cases.units)]
+    rows = {name: among(asked, table.units) for name, table in tables.items()}
     return {name: table[rows[name]] for name, table in tables.items() if rows[name].any()}
 
 

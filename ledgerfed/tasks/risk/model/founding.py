@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.durations import duration_text, parse_duration
-from ledgerfed.data.modalities.encode import settle
+from ledgerfed.data.modalities.encode import has_codes_outside, settle
 from ledgerfed.data.modalities.encoder import Clock, Encoded, Feature, Flags, Scale, Work
 from ledgerfed.data.modalities.event_log import default_every
 from ledgerfed.data.modalities.outcomes import Outcomes
@@ -155,6 +155,7 @@ def basis_of(
 def as_pinned(found: Survey, basis: RiskBasis) -> Survey:
     """Return the survey as members encode it: the basis adds the bounds of codes for a missing value."""
     changed = [one for one in basis.encodings if one not in found.encodings]
+    changed = [one for one in changed if has_codes_outside(one, found.tables[one.name])]
     again = encode_all(
         changed, {one.name: found.tables[one.name] for one in changed}, found.outcomes.cases, _NO_WORK
     )

@@ -108,14 +108,14 @@ class RiskRows:
     def fit(self, ridge: float, start: Floats | None = None) -> Floats:
         """Return the coefficients with the highest penalised likelihood, by damped Newton steps."""
         penalty, theta = self.penalty(ridge), np.zeros(self.width) if start is None else start
-        best = self._objective(theta, penalty)
+        best, log_odds = self._objective(theta, penalty)
         for _ in range(50):
-            residuals, weights = self.residuals(self.log_odds(theta))
+            residuals, weights = self.residuals(log_odds)
             gradient = self.summed(residuals) - penalty * theta
             step = np.linalg.solve(self.information(weights) + np.diag(penalty), gradient)
-            while (found := self._objective(theta + step, penalty)) > best + 1e-9:
+            while (found := self._objective(theta + step, penalty))[0] > best + 1e-9:
                 step /= 2
-            theta, best = theta + step, found
+            theta, (best, log_odds) = theta + step, found
             if step @ gradient < 0.05:
                 break
         return theta
@@ -132,8 +132,10 @@ class RiskRows:
             return values @ _coding(values.shape[1])
         return np.asarray(np.einsum("nk,nkq->nq", values, self.terms))
 
-    def _objective(self, theta: Floats, penalty: Floats) -> float:
-        return float(self.losses(self.log_odds(theta)).sum() + penalty @ theta**2 / 2)
+    def _objective(self, theta: Floats, penalty: Floats) -> tuple[float, Floats]:
+        """Return the penalised loss, and the log odds [n, K] that it is of."""
+        log_odds = self.log_odds(theta)
+        return float(self.losses(log_odds).sum() + penalty @ theta**2 / 2), log_odds
 
 
 def intercepts(coefficients: Floats, terms: Floats | None = None) -> Floats:

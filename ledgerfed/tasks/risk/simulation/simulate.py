@@ -57,6 +57,7 @@ from ledgerfed.tasks.risk.simulation.by_modality import ByModality, SingleModali
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
+from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables, stamps_of
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -134,6 +135,7 @@ def simulate_risk(
     settings.require_known(data.modalities)
     own, roles = chosen_modality(encoders), roles_of(data, outcome, horizon, member_col)
     data = joined(settings.applied(data), own, knowing(roles, encoders.get(own or "")))
+    stamps = stamps_of(data.modalities)
     with shown.work() as work:
         found = survey(data, options, work, member_col)
     members = members_of(found.outcomes, member_col, on_ledger=home is not None)
@@ -180,7 +182,10 @@ def simulate_risk(
         *map(str, changes),
         *caveats(secure or risk_configuration(NAME, basis, len(cohorts))),
     )
-    sites = Sites(federation.basis, cohorts, data, member_col=member_col, progress=shown, settings=settings)
+    kept = KeptTables.of(stamps, found.tables, but=own)
+    sites = Sites(
+        federation.basis, cohorts, data, member_col=member_col, progress=shown, settings=settings, kept=kept
+    )
     return RiskSimulation(federation, sites, attacks, notes=notes, _done=done, _hidden=hidden)
 
 

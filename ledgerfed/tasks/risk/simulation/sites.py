@@ -38,6 +38,7 @@ from ledgerfed.tasks.risk.model.one_table import as_asked, for_test, roles_of
 from ledgerfed.tasks.risk.model.own_settings import OUTCOMES, OwnSettings
 from ledgerfed.tasks.risk.model.predict import doubts
 from ledgerfed.tasks.risk.model.since_entry import OwnLog, with_entry
+from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables
 
 
 @contextmanager
@@ -74,6 +75,7 @@ class Sites:
     member_col: str
     progress: Progress
     settings: OwnSettings = field(default_factory=OwnSettings)
+    kept: KeptTables = field(default_factory=KeptTables)
 
     def tested(
         self, outcomes: Data, modalities: Mapping[str, Data] | None
@@ -137,7 +139,8 @@ class Sites:
 
     def _tables(self, modalities: Mapping[str, Data]) -> Tables:
         data, settings = self.data, settings_of(self.basis.encodings)
-        return read_tables(modalities, data.id_col, data.time_col, self.member_col, settings)
+        kept = self.kept.unchanged(modalities)
+        return read_tables(modalities, data.id_col, data.time_col, self.member_col, settings, kept)
 
     def encoded(
         self, cases: Data | None, modalities: Mapping[str, Data] | None
