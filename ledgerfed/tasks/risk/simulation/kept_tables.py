@@ -9,21 +9,27 @@ import os
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Final
 
 from ledgerfed.data.modalities.encoder import ModalityTable
-from ledgerfed.data.modalities.source import Data, has_value_labels
+from ledgerfed.data.modalities.source import Data
+from ledgerfed.data.tables.parquet import PARQUET
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.tasks.risk.model.data import Tables
 
 Stamps = Mapping[str, object]
+_SUFFIXES: Final = (*PARQUET, ".csv", ".tsv")
+"""These are read alike under all settings, and change in no other file."""
 
 
 def stamps_of(modalities: Mapping[str, Data]) -> Stamps:
-    """Return the place and state of each modality that is one file, and is read alike under all settings."""
+    """Return the place and state of each modality that is one file of Parquet or delimited text."""
     return {
         name: (os.fspath(data), os.path.abspath(data), file_stamp(Path(data)))
         for name, data in (modalities.items() if isinstance(modalities, Mapping) else ())
-        if isinstance(data, str | os.PathLike) and os.path.isfile(data) and not has_value_labels(data)
+        if isinstance(data, str | os.PathLike)
+        and Path(data).suffix.lower() in _SUFFIXES
+        and os.path.isfile(data)
     }
 
 
