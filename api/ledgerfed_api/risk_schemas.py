@@ -147,6 +147,7 @@ class Modality(Schema):
     settings: dict[str, Any]
     weights: str = Field(description="The hash of the encoder's weights; empty if it has none")
     columns: int
+    history: str = Field("", description="How much of a unit's log a prediction needs; empty if none is read")
     having: list[int]
     lacking: list[int]
 
@@ -193,7 +194,10 @@ class Risk(Schema):
         "only `no data` for a case that has none"
     )
     reasons: Annotated[str, replaced_by("reason_list")]
-    doubts: str = Field("", description="Values far from the model's range, and what was done with them")
+    doubts: str = Field(
+        "",
+        description="Too short a log; values far from the model's range, and what was done with them",
+    )
     clipped: str = Field("", description="Other extreme values, each with the value that it was cut to")
     since_entry: Real | None = Field(
         None, description="In the unit of `ds`, or in days; null if the hazard does not depend on it"
@@ -240,7 +244,8 @@ class Case(Schema):
     unique_id: StrictInt | Text
     ds: Number | Text | None = None
     entry: Number | Text | None = Field(
-        None, description="With a horizon: when the unit entered, if not with its first row in this request"
+        None,
+        description="When the unit entered, if not with its first row; tells a short log from a new unit",
     )
 
 

@@ -130,7 +130,9 @@ def model(
         notes = [*member.model_notes()]
     cases = member.cases()
     document["members"] = risk_text.json_columns(cases)
-    lines = [heading, *notes, "", *risk_text.counted_lines(cases), *risk_text.ratio_lines(ratios, level, top)]
+    document["needed_history"] = member.needed_history
+    lines = [heading, *risk_text.history_lines(member.basis), *notes, ""]
+    lines += [*risk_text.counted_lines(cases), *risk_text.ratio_lines(ratios, level, top)]
     lines += [
         "",
         *risk_text.round_lines(rounds),

@@ -78,8 +78,8 @@ def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
     if len(ids):
         named = ", ".join(map(str, ids.unique()[:_NAMED])) + (", ..." if ids.nunique() > _NAMED else "")
         yield (
-            f"doubtful values in {len(ids)} of {len(risks)} cases ({named}): check them and their units; "
-            "the column `doubts` of --output names them"
+            f"doubtful values in {len(ids)} of {len(risks)} cases ({named}): check them, their units and "
+            "how far back their rows go; the column `doubts` of --output names them"
         )
     if clipped := int((risks["clipped"] != "").sum()):
         yield (
@@ -173,6 +173,14 @@ def modality_lines(encodings: Sequence[Encoding]) -> Iterator[str]:
         yield f"modality     {one.name}: encoder {one.encoder} {spelled(one.settings)}{weights}"
 
 
+def history_lines(basis: RiskBasis) -> Iterator[str]:
+    """Yield how much of a unit's log a prediction needs, by modality."""
+    from ledgerfed.tasks.risk.model.needed_history import history_in_words
+
+    for name, words in history_in_words(basis).items():
+        yield f"history      {name}: a prediction needs {words}"
+
+
 def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
     """Yield all that a basis publishes of the founder's files: encoders' settings, centres and scales.
 
@@ -186,6 +194,7 @@ def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
             "stand behind what a member sends"
         )
     yield from modality_lines(basis.encodings)
+    yield from history_lines(basis)
     yield f"units        of {len(basis.columns)} columns:"
     units = {
         "column": [f"{column.modality}: {column.label}" for column in basis.columns],

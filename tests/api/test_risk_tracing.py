@@ -12,6 +12,7 @@ import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from support.harness.node_processes import called
+from support.histories import risk_walk
 from support.histories.risk_walk import LABS, converged_walk, index
 
 import ledgerfed as lf
@@ -57,6 +58,38 @@ def test_a_doubtful_value_is_named_in_its_row_alone(node, home, tmp_path):
     assert "doubtful values in 1 of 5 cases (9)" in written.out
     rows = pd.read_csv(tmp_path / "risks.csv", dtype=str, keep_default_na=False)
     assert dict(rows[["unique_id", "doubts"]].to_numpy()) == expected
+
+
+@pytest.mark.slow
+def test_a_log_that_begins_after_the_entry_gets_a_doubt_in_every_interface(
+    empty_store, tmp_path, monkeypatch
+):
+    basis, node = risk_walk.risk_basis(), shutil.copytree(empty_store, tmp_path / "node")
+    labs = replace(basis.encodings[0], settings={**basis.encodings[0].settings, "statistics": ["mean"]})
+    columns = (replace(basis.columns[0], feature="lactate.mean"), *basis.columns[1:])
+    of_means = replace(basis, encodings=(labs, *basis.encodings[1:]), columns=columns)
+    monkeypatch.setattr(risk_walk, "risk_basis", lambda: of_means)
+    with open_store(node) as store:
+        index(converged_walk(), store)
+    rows = [{"unique_id": unit, "ds": "2026-03-02T06:30", "lactate": 2} for unit in ("old", "new")]
+    cases = [
+        {"unique_id": "old", "ds": "2026-03-02T06:30", "entry": "2026-02-01"},
+        {"unique_id": "new", "ds": "2026-03-02T06:30", "entry": "2026-03-02T06:30"},
+    ]
+    needs = "all rows since the entry, for mean"
+    assert lf.open(node).needed_history == {"labs": needs}
+    doubt = f"labs: the rows begin at 2026-03-02 06:30:00 (entry at 2026-02-01), but the model needs {needs}"
+    app = create_app(Settings(workspace=node))
+    with TestClient(app, client=("127.0.0.1", 50_000), headers={"host": "localhost:8080"}) as home:
+        answer = home.post("/v1/risks", json={"cases": cases, "modalities": {"labs": rows}}).json()
+    assert [item["doubts"] for item in answer["items"]] == [doubt, ""]
+    pd.DataFrame(cases).to_csv(tmp_path / "cases.csv", index=False)
+    pd.DataFrame(rows).to_csv(tmp_path / "labs.csv", index=False)
+    files = str(tmp_path / "cases.csv"), "--modality", f"labs={tmp_path / 'labs.csv'}"
+    shown = called("predict", *files, "--dir", str(node)).out
+    assert f"DOUBTFUL: {doubt}" in shown
+    assert "in 1 of 2 cases (old)" in shown
+    assert f"labs: a prediction needs {needs}" in called("model", "--dir", str(node)).out
 
 
 @pytest.mark.slow

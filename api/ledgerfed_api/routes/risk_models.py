@@ -104,12 +104,15 @@ def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) ->
 @router.get("/rounds/{round_id}/modalities", response_model=ModalityList, summary="Modalities and encoders")
 def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId, asked: WholeAsked) -> Response:
     """Each with its settings and weight hash, and which of the round's admitted members lack it, if known."""
+    from ledgerfed.tasks.risk.model.needed_history import history_in_words
+
     with desk.look(federation) as view:
         basis, found = require_risk(view), view.round(round_id)
 
         def build() -> ModalityList:
             summaries = whole_round(view, found).summaries if found.number and not view.is_hidden else {}
-            items = [Modality(**use.document()) for use in modality_use(basis, summaries)]
+            needs, uses = history_in_words(basis), modality_use(basis, summaries)
+            items = [Modality(**use.document(), history=needs.get(use.encoding.name, "")) for use in uses]
             page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
             return ModalityList(
                 round=found.number,

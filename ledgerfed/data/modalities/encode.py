@@ -34,6 +34,7 @@ from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.redcap import is_export, tidied
 from ledgerfed.data.modalities.registry import load_encoder
 from ledgerfed.data.modalities.tabular import kept_variables
+from ledgerfed.data.modalities.variables import Variables
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.protocol.encoding import Encoding, Settings
 
@@ -91,12 +92,17 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
     return Encoded(found.features, found.values, found.present, tuple(dict.fromkeys(notes)))
 
 
+def variables_read(encoding: Encoding, table: ModalityTable) -> Variables:
+    """Return a table's variables as the encoder "window" reads them."""
+    settings = encoding.settings
+    return kept_variables(_prepared(encoding.encoder, table, settings), settings["variables"])
+
+
 def has_codes_outside(encoding: Encoding, table: ModalityTable) -> bool:
     """Return whether the encoding's bounds may leave out a value of the table; False only if they do not."""
     if encoding.encoder != "window":  # the others' tables are short, or have no one column of values
         return True
-    settings = encoding.settings
-    found = kept_variables(_prepared(encoding.encoder, table, settings), settings["variables"])
+    settings, found = encoding.settings, variables_read(encoding, table)
     options = Options(encoding.encoder, settings, settings, table)
     return any(
         {*codes_outside(variable.numbers(), bounds)} - {*chosen_codes(options).get(name, ())}

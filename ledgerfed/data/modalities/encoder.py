@@ -38,7 +38,8 @@ class Cases:
     """Whom a prediction is made for, and when: `units` [n] as text, `times` [n], infinite without a clock.
 
     `zoned` says whether the dates were given with a time zone; None if that is not known. `since_entry` [n]
-    is the time since the unit's entry in horizons, for a model whose hazard depends on it.
+    is the time since the unit's entry in horizons, for a model whose hazard depends on it. `entry` [n] is
+    the time of that entry where a table states it, and not finite elsewhere; only predictions have it.
     """
 
     units: Texts
@@ -46,13 +47,14 @@ class Cases:
     clock: Clock
     zoned: bool | None = None
     since_entry: Floats | None = None
+    entry: Floats | None = None
 
     def __len__(self) -> int:
         return len(self.units)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> Cases:
-        since_entry = None if self.since_entry is None else self.since_entry[chosen]
-        return Cases(self.units[chosen], self.times[chosen], self.clock, self.zoned, since_entry)
+        since_entry, entry = (None if one is None else one[chosen] for one in (self.since_entry, self.entry))
+        return Cases(self.units[chosen], self.times[chosen], self.clock, self.zoned, since_entry, entry)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -32,7 +32,8 @@ _SETTINGS: Final = (
     "missing",
     BOUNDS,
 )
-_RECENT, _MOST_RECENT = 10, 1_000_000
+RECENT: Final = 10
+_MOST_RECENT: Final = 1_000_000
 
 
 @dataclass(frozen=True, eq=False)
@@ -125,7 +126,7 @@ def window_settings(options: Options) -> Settings:
     """Return the settings that say which statistics a variable gets."""
     return {
         "statistics": options.names("statistics", DEFAULT_STATISTICS),
-        "recent": options.whole("recent", _RECENT, _MOST_RECENT),
+        "recent": options.whole("recent", RECENT, _MOST_RECENT),
     }
 
 
@@ -135,7 +136,7 @@ def window_plan(options: Options) -> Plan:
     names = options.names("statistics", DEFAULT_STATISTICS)
     if not names or not set(names) <= set(_STATISTICS):
         options.refuse("statistics", f"some of {', '.join(_STATISTICS)}", names)
-    size = options.whole("recent", _RECENT, _MOST_RECENT)
+    size = options.whole("recent", RECENT, _MOST_RECENT)
     unit = DAY if options.table.clock is Clock.DATES else 1.0
 
     def features(variable: str) -> list[Feature]:

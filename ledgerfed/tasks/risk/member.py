@@ -100,6 +100,13 @@ class RiskMember(Withdrawing):
         return basis_in_force(self._config, self._last() if self._founding.has_ranges else None)
 
     @property
+    def needed_history(self) -> dict[str, str]:
+        """How much of a unit's log a prediction needs, for each modality that is read as a history."""
+        from ledgerfed.tasks.risk.model.needed_history import history_in_words
+
+        return history_in_words(self._founding)
+
+    @property
     def privacy(self) -> SecureSum | None:
         """The terms of the federation's secure sums; None if its updates are open."""
         return self._config.privacy
@@ -222,7 +229,8 @@ class RiskMember(Withdrawing):
     ) -> pd.DataFrame:
         """Return each case's risk, its interval, each modality's contribution in log odds, and the reasons.
 
-        `doubts` names values far from the model's range; `round` and `model` say which model answered.
+        `doubts` names values far from the model's range, and a log that is shorter than `needed_history`;
+        `round` and `model` say which model answered.
         Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
         files are read. Warns of what was not used. `round` chooses that round's global model in place of
         the last; the personal part is fitted to the member's outcomes as they are now.

@@ -15,6 +15,7 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
+from ledgerfed.tasks.risk.model.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
@@ -108,6 +109,7 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
     return {
         "outcome": f"{basis.outcome}{within}",
         **dict(_predictors(basis)),
+        **{f"history of {name}": words for name, words in history_in_words(basis).items()},
         "ridge": basis.ridge,
         "intercept": "one for each member" if basis.site_intercepts else "shared",
         "shape": "linear, and the size of deviations" if _bends(basis) else "linear",

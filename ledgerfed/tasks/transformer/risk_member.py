@@ -23,6 +23,8 @@ from ledgerfed.tasks.risk.model.checks import without
 from ledgerfed.tasks.risk.model.data import encode_asked
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.predict import Predictions, asked_cases, doubts, require_round, traced
+from ledgerfed.tasks.risk.model.short_history import with_short_histories
+from ledgerfed.tasks.risk.model.since_entry import OwnLog, with_entry
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
@@ -108,8 +110,11 @@ class TransformerRiskMember(Withdrawing):
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
         columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
         checked = checked_values(self.basis, encoded, len(asked), last.ensemble.left_out)
-        frame = traced(frame.assign(**columns, **checked), last.round, last.model)
-        return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded), *left_out))
+        log = OwnLog({}, has_same_ids=not modalities)
+        asked, assumed = with_entry(self.basis, asked, cases, tables, log, (files.id_col, files.time_col))
+        frame = with_short_histories(frame.assign(**columns, **checked), self.basis, tables, asked)
+        notes += [*doubts(self.basis, tables, encoded), *assumed, *left_out]
+        return Predictions(traced(frame, last.round, last.model), tuple(notes))
 
     def predict(
         self,

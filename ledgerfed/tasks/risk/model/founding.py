@@ -21,6 +21,7 @@ from ledgerfed.tasks.risk.model.baseline import KNOTS
 from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
+from ledgerfed.tasks.risk.model.default_window import with_window
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
@@ -80,7 +81,7 @@ def survey(
 ) -> Survey:
     """Read the sources, choose each modality's encoder, and encode.
 
-    With a horizon and `from_entry`, the hazard will depend on the time since entry.
+    With a horizon and `from_entry`, the hazard depends on the time since entry, and long logs get a window.
     """
     own, chosen, notes = chosen_modality(options.encoders), dict(options.encoders), list[str]()
     roles = roles_of(data, options.outcome, options.horizon, member_col)
@@ -96,6 +97,8 @@ def survey(
         settle(name, table, chosen.get(name), expected_in(table, data.outcomes, keys))
         for name, table in tables.items()
     )
+    if horizon and from_entry:
+        encodings = tuple(with_window(e, tables[e.name], chosen.get(e.name), horizon) for e in encodings)
     if horizon and not every:
         every = default_every([*timelines(encodings, tables).values()], horizon, from_entry=from_entry)
     outcomes = labelled(

@@ -42,6 +42,7 @@ from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_s
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.reasons import reasons
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
+from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.since_entry import OwnLog, shown_since_entry, with_entry
 from ledgerfed.tasks.risk.model.units import Design, design_of, modality_of_columns
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
@@ -137,6 +138,7 @@ class Predictor:
     ) -> Predictions:
         """Return `columns` beside the cases' ids and times; without `cases`, of each unit at its newest time.
 
+        `doubts` also says where a case's log is shorter than the model needs.
         Raises:
             InvalidValueError: a table cannot be used, or the level is no percentage.
         """
@@ -149,7 +151,7 @@ class Predictor:
         found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
         columns = self.columns(encoded, len(found), level, found.since_entry)
         notes = (*doubts(self.basis, tables, encoded), *assumed, *left_out, *self.notes)
-        return Predictions(frame.assign(**columns), notes)
+        return Predictions(with_short_histories(frame.assign(**columns), self.basis, tables, found), notes)
 
     def columns(
         self, encoded: Mapping[str, Encoded], cases: int, level: float, since_entry: Floats | None = None

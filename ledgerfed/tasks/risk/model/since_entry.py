@@ -5,6 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -15,12 +16,17 @@ from ledgerfed.data.modalities.durations import DAY, clock_of, parse_duration
 from ledgerfed.data.modalities.encoder import Cases, Clock
 from ledgerfed.data.modalities.entry import ENTRY, Entries, read_entries, time_since_entry
 from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.named import named_in
 from ledgerfed.data.modalities.read import Data
+from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.data import RiskData, Tables
 from ledgerfed.tasks.risk.model.event_tables import timelines
+from ledgerfed.tasks.risk.model.needed_history import needs_of
 from ledgerfed.tasks.risk.model.one_table import with_ids
+from ledgerfed.tasks.risk.model.short_history import UNKNOWN, taken_for_young
 
 SINCE_ENTRY: Final = "since_entry"
 
@@ -48,16 +54,24 @@ def with_entry(
     log: OwnLog | None,
     columns: tuple[str, str],
 ) -> tuple[Cases, list[str]]:
-    """Return the cases with their time since entry, if the hazard depends on it, and notes on doubtful ones.
+    """Return the cases with their stated entries and, if the hazard depends on it, their time since entry.
 
-    `given` is the table that the cases were read from, and `columns` are the names of its ids and times.
+    The notes are on doubtful ones. `given` is the table that the cases were read from, and `columns` are the
+    names of its ids and times.
     Raises:
         InvalidValueError: an entry is malformed.
     """
-    if not basis.knots:
-        return cases, []
     clocks: list[Timed] = [cases, *tables.values()]
     timed = next((one for one in clocks if one.clock is not Clock.NONE), cases)
+    logged: Entries = {} if log is None else log.entries
+    is_own = log is not None and log.has_same_ids
+    entries = {**(logged if is_own else {}), **_stated(basis, given, columns, timed)}
+    unstated = UNKNOWN if timed.clock is Clock.NUMBERS and not is_own else np.nan
+    if entries or (unstated == UNKNOWN and any(need.window for need in needs_of(basis))):
+        cases = replace(cases, entry=np.array([entries.get(unit, unstated) for unit in cases.units]))
+    notes = [] if is_own else [*taken_for_young(basis, tables, cases)]
+    if not basis.knots:
+        return cases, notes
     clock = clock_of(basis.horizon)
     if timed.clock not in (clock, Clock.NONE):
         other = (
@@ -65,9 +79,6 @@ def with_entry(
         )
         return replace(cases, since_entry=np.zeros(len(cases))), [other]
     horizon = parse_duration(basis.horizon, clock)
-    logged: Entries = {} if log is None else log.entries
-    stated: Entries = {} if given is None else read_entries("cases", given, *columns, timed)
-    entries = {**logged, **stated} if log and log.has_same_ids else stated
     since = time_since_entry(cases, timelines(basis.encodings, tables, cases.units).values(), entries)
     is_unstated = np.array([unit not in entries for unit in cases.units], np.bool_)
     differs = is_unstated & (since >= 0) & (bool(logged) and timed.clock is not Clock.NONE)
@@ -76,13 +87,25 @@ def with_entry(
         "the time is before the entry, so the risk is that at entry": since < 0,
         "the event log states entries, but here the time counts from the first row, or from 0": differs,
     }
-    notes = [
+    notes += [
         f"{counted(int(chosen.sum()), 'case')}, such as {cases.units[chosen.argmax()]!r}: {what}; give the "
         f"cases the column {ENTRY!r}"
         for what, chosen in doubts.items()
         if chosen.any()
     ]
     return replace(cases, since_entry=np.maximum(np.nan_to_num(since), 0) / horizon), notes
+
+
+def _stated(basis: RiskBasis, given: Data | None, columns: tuple[str, str], timed: Timed) -> Entries:
+    """Return the cases' own entries. Where the hazard does not use them, their column may mean anything."""
+    if given is None:
+        return {}
+    if basis.knots and timed.clock in (clock_of(basis.horizon), Clock.NONE):
+        return read_entries("cases", given, *columns, timed)
+    if needs_of(basis) and not any(find_name(named_in(one.settings), ENTRY) for one in basis.encodings):
+        with suppress(InvalidValueError):
+            return read_entries("cases", given, *columns, timed)
+    return {}
 
 
 def shown_since_entry(basis: RiskBasis, since_entry: Floats | None, cases: int) -> dict[str, Floats]:

@@ -39,6 +39,7 @@ from ledgerfed.tasks.risk.model.data import RiskData, notes_of
 from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
 from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
+from ledgerfed.tasks.risk.model.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.one_table import (
     chosen_modality,
     joined,
@@ -50,6 +51,7 @@ from ledgerfed.tasks.risk.model.one_table import (
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 from ledgerfed.tasks.risk.model.predict import doubts, traced
+from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.site_differences import under_other_names, with_other_codes
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.options import GROUPS, HiddenFit, Predictors, RiskPlan
@@ -219,6 +221,11 @@ class RiskSimulation:
         return self._federation.basis
 
     @property
+    def needed_history(self) -> dict[str, str]:
+        """How much of a unit's log a prediction needs, for each modality that is read as a history."""
+        return history_in_words(self.basis)
+
+    @property
     def trained(self) -> RiskFederation:
         """The members' cases, and the rounds as they were played."""
         return self._federation
@@ -261,7 +268,8 @@ class RiskSimulation:
             frame = frame.assign(**{self._sites.member_col: members})
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         rounds = federation.rounds
-        return traced(frame.assign(**found), rounds.decided[-1].round, to_hex(rounds.model.hash()))
+        frame = with_short_histories(frame.assign(**found), self.basis, tables, asked)
+        return traced(frame, rounds.decided[-1].round, to_hex(rounds.model.hash()))
 
     def compare(
         self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None, *, by: str = "model"

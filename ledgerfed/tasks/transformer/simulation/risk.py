@@ -45,6 +45,7 @@ from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.predict import doubts, require_round, traced
+from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
@@ -261,7 +262,8 @@ class RiskTransformerSimulation:
             frame = frame.assign(**{sites.member_col: members})
         joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         last = self._played.decided[-1]
-        return traced(frame.assign(**joined), last.round, to_hex(last.model))
+        frame = with_short_histories(frame.assign(**joined), sites.basis, tables, asked)
+        return traced(frame, last.round, to_hex(last.model))
 
     @one_thread()
     def compare(
