@@ -8,7 +8,6 @@ Rules:
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Generator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
@@ -102,4 +101,4 @@ def _ranks(rows: int) -> list[int]:
 
 
 def _position(counts: Sequence[int], rank: int) -> int:
-    return bisect_right([*accumulate(counts)], rank)
+    return sum(reached <= rank for reached in accumulate(counts))
