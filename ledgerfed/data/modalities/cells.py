@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
@@ -11,7 +12,6 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Flags, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, label
 from ledgerfed.data.modalities.missing_words import may_be_code, rare_words
-from ledgerfed.data.modalities.ordered_levels import open_end
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.annotations import has_one_unit, without_marks
 from ledgerfed.data.tables.numbers import (
@@ -33,6 +33,11 @@ NO_LEVEL: Final = MISSING - {"none"}
 """What is written for an unknown level; "none" is a level of many categories."""
 MARKS: Final = NOT_AVAILABLE - MISSING - {"x"}
 """What else stands for a missing value among numbers; an x may be a tick."""
+OPEN_END: Final = re.compile(
+    r"(\d{1,9})\s*(?:\+|plus|(?:or|and|&)\s+(?:more|over|above|higher|greater|older|up|"
+    r"less|fewer|under|below|lower|younger))",
+    re.IGNORECASE | re.ASCII,
+)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -138,3 +143,8 @@ def sign_in_doubt(column: Column) -> str | None:
                 "thousands, and decimals with a point"
             )
     return None
+
+
+def open_end(text: str) -> float:
+    """Return the number in a cell such as `3+` or `3 or more`; NaN for any other cell."""
+    return float(found[1]) if (found := OPEN_END.fullmatch(text)) else np.nan

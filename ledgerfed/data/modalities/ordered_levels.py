@@ -18,25 +18,16 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.cells import OPEN_END, Cells, open_end
+
 if TYPE_CHECKING:
-    from ledgerfed.data.modalities.cells import Cells
     from ledgerfed.data.modalities.encoder import Texts
     from ledgerfed.data.series.arrays import Floats
 
-_OPEN_END: Final = re.compile(
-    r"(\d{1,9})\s*(?:\+|plus|(?:or|and|&)\s+(?:more|over|above|higher|greater|older|up|"
-    r"less|fewer|under|below|lower|younger))",
-    re.IGNORECASE | re.ASCII,
-)
 _STRICT: Final = re.compile(r"([<>＜＞])\s*[0-9]+")
 _CLASS: Final = re.compile(r"\d+\s*(?:-|–|to)\s*\d+|none", re.IGNORECASE)
 _HIGHEST: Final = 12
 """Higher numbers beside a limit are measurements, such as ages up to >89."""
-
-
-def open_end(text: str) -> float:
-    """Return the number in a cell such as `3+` or `3 or more`; NaN for any other cell."""
-    return float(found[1]) if (found := _OPEN_END.fullmatch(text)) else np.nan
 
 
 def with_open_ends(cells: Cells) -> Cells:
@@ -71,4 +62,4 @@ def are_classes(texts: Texts) -> bool:
     """Return whether a few texts have an open end and a level that is no number, as 0, 1, 2-3, 4+."""
     if len(texts) > _HIGHEST + 1 or not any(map(_CLASS.fullmatch, texts)):
         return False
-    return any(map(_OPEN_END.fullmatch, texts))
+    return any(map(OPEN_END.fullmatch, texts))

@@ -8,14 +8,13 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.cells import NO_LEVEL, Cells, read_cells
+from ledgerfed.data.modalities.cells import NO_LEVEL, Cells, open_end, read_cells
 from ledgerfed.data.modalities.encoder import Flags, ModalityTable, Texts
 from ledgerfed.data.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.data.modalities.long_tables import long_columns, seems_long
 from ledgerfed.data.modalities.ordered_levels import (
     are_classes,
     are_grades,
-    open_end,
     with_ends_apart,
     with_open_ends,
 )

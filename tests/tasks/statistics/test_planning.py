@@ -67,7 +67,9 @@ def test_time_bins_run_from_zero_to_the_end_of_the_range():
 
 
 def test_without_flags_the_asked_times_or_round_ones_join_the_usual_bins():
-    usual = make_plan([CURVES], COLUMNS, round_to=None).curves[0].edges
+    usual = [
+        -(-edge // 10**6) * 10**6 for edge in make_plan([CURVES], COLUMNS, round_to=None).curves[0].edges
+    ]
     (plain,) = make_plan([CURVES], COLUMNS).curves
     assert (plain.times, {*plain.edges}) == ((), {*usual, *range(0, 400_000_000, 20_000_000)})
     (asked,) = make_plan([CURVES | {"times": [90, 0.5, 90]}], COLUMNS).curves

@@ -17,7 +17,7 @@ from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
-from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, leaks, outside_ranges, without
+from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, leaks, used_in_doubt, without
 from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, notes_of, read_tables, settings_of
 from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
@@ -145,8 +145,8 @@ def cohort_of(
     off = in_other_units(basis, asked, origins)
     design = design_of(basis, without(encoded, off.keys()), len(outcomes.y))
     notes = [f"{doubt}. Until then it counts as missing here" for doubt in off.values()]
-    notes += outside_ranges(basis, asked, origins)
-    notes += in_doubtful_units(basis, asked, origins, outcomes.cases.units, off.keys())
+    notes += (doubted := used_in_doubt(basis, asked, origins)).values()
+    notes += in_doubtful_units(basis, asked, origins, outcomes.cases.units, {*off, *doubted})
     if merged := merged_note(outcomes.cases.units, "patient or machine"):
         notes.append(f"{outcomes.origin}: {merged}")
     recorded = design_of(basis, encoded, len(outcomes.y)) if off else None
