@@ -28,17 +28,18 @@ FLAG_SCALE: Final = "0.5"
 class Design:
     """Cases in shared units: `X` [n, columns], 0 where a value is missing, and `present` [n, modalities].
 
-    Where `units` has public ranges, the `recorded` values [n, columns] are kept, NaN where one is missing.
+    The `recorded` values [n, columns], NaN where missing, are kept for other `units` or another `limit`.
     """
 
     X: Floats
     present: Flags
     recorded: Floats | None = None
     units: tuple[Column, ...] = ()
+    limit: int = 0
 
     def __getitem__(self, chosen: Flags) -> Design:
         recorded = None if self.recorded is None else self.recorded[chosen]
-        return Design(self.X[chosen], self.present[chosen], recorded, self.units)
+        return Design(self.X[chosen], self.present[chosen], recorded, self.units, self.limit)
 
 
 def column_of(
@@ -102,14 +103,14 @@ def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> D
         for j, column in enumerate(basis.columns):
             if column.modality == name and column.feature in places:
                 recorded[:, j] = np.where(found.present, found.values[:, places[column.feature]], np.nan)
-    return Design(_columns(basis, recorded), present, recorded if basis.has_ranges else None, basis.columns)
+    return Design(_columns(basis, recorded), present, recorded, basis.columns, basis.limit)
 
 
 def design_in(design: Design, basis: RiskBasis) -> Design:
     """Return a design of the founding basis in the units of the basis in force."""
-    if design.recorded is None or design.units == basis.columns:
+    if design.recorded is None or (design.units, design.limit) == (basis.columns, basis.limit):
         return design
-    return replace(design, X=_columns(basis, design.recorded), units=basis.columns)
+    return replace(design, X=_columns(basis, design.recorded), units=basis.columns, limit=basis.limit)
 
 
 def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.intp]]:

@@ -132,9 +132,8 @@ def _only(cohorts: Mapping[str, Cohort], basis: RiskBasis, modality: str) -> dic
 
     def cut(design: Design) -> Design:
         recorded = None if design.recorded is None else design.recorded[:, own]
-        return Design(
-            design.X[:, own], design.present[:, [place]], recorded, _columns_of(design.units, modality)
-        )
+        units = _columns_of(design.units, modality)
+        return Design(design.X[:, own], design.present[:, [place]], recorded, units, design.limit)
 
     return {
         name: replace(cohort, design=cut(cohort.design), recorded=cohort.recorded and cut(cohort.recorded))
