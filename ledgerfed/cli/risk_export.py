@@ -27,7 +27,7 @@ def export_risk_model(directory: Path, path: Path, number: int | None, *, as_jso
         raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")
     member = open_risk(directory)
     certified = member.certified(number)
-    found = exported(member.basis, certified.model, certified.fit, certified.round)
+    found = exported(member.basis_of(certified), certified.model, certified.fit, certified.round)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_whole(path, (json.dumps(found, indent=1) + "\n").encode())

@@ -8,9 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 from math import isqrt
-from typing import Annotated, Final
+from typing import Annotated, ClassVar, Final
 
-from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.document import Sparse
 from ledgerfed.protocol.hashing import MAX_NUMBER, Hash, MemberIndex
 
 _Signed = Annotated[int, -MAX_NUMBER, MAX_NUMBER]
@@ -32,13 +32,14 @@ class Stage(StrEnum):
     """What the next sum of a fit is; the sum of the TEST is also its first step."""
 
     DIRECTIONS = "directions"
+    SKETCH = "sketch"
     TEST = "test"
     STEP = "step"
     DONE = "done"
 
 
 @dataclass(frozen=True, slots=True)
-class Descent(Record):
+class Descent(Sparse):
     """The fit with this `number`, from 1, under the configuration with the hash `config`.
 
     Only the `members` may be in its next sum, each with the `cases` that it declared; before its first sum
@@ -52,8 +53,17 @@ class Descent(Record):
     of those steps' information after clipping, Q16.
 
     Until the test, `directions` is the sum of the members' directions, with their `commitments`.
+
+    The other fields are those of rules 8, and are written only where they are set. `slope` is the sum of the
+    averaged steps' penalised gradients, Q16. A fit that whitens its columns has the widest `limit` that a
+    member needs, and the number of cases that were to be `sketched`. `consensus.newton.whitening` explains
+    `unexplained` and the `axes`.
     """
 
+    ALWAYS: ClassVar = (
+        *("stage", "members", "cases", "rejected", "opposed", "usual", "curvature", "design_effect"),
+        *("weight", "steps", "theta", "move", "later", "counted", "directions", "commitments"),
+    )
     number: int
     config: Hash
     stage: Stage = Stage.DIRECTIONS
@@ -72,6 +82,11 @@ class Descent(Record):
     counted: int = 0
     directions: tuple[_Signed, ...] = ()
     commitments: tuple[Annotated[bytes, 33], ...] = ()
+    slope: tuple[_Signed, ...] = ()
+    limit: int = 0
+    sketched: int = 0
+    unexplained: tuple[int, ...] = ()
+    axes: tuple[_Signed, ...] = ()
 
     def cases_of(self, index: int) -> int:
         """Return the cases that a member of the fit has declared."""

@@ -16,6 +16,7 @@ from ledgerfed.protocol.column_mark import Mark
 from ledgerfed.protocol.document import Document, Record, field_names, unset, without_unset
 from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
 from ledgerfed.protocol.payload import Update, decode_update, encode_update
+from ledgerfed.protocol.risk_basis import WIDEST_LIMIT
 from ledgerfed.protocol.score import ONE
 
 MAGIC: Final = b"LFN1"
@@ -28,6 +29,7 @@ _Count = Annotated[int, 0, MAX_SAMPLES]
 _Share = Annotated[int, 0, ONE]
 _Loss = Annotated[int, 0, 64 * ONE]
 _Ridge = Annotated[int, 0, MAX_RIDGE]
+_Limit = Annotated[int, 1, WIDEST_LIMIT]
 _DesignEffect = Annotated[int, ONE, MAX_DESIGN_EFFECT]
 
 
@@ -86,7 +88,8 @@ class Summary(Document):
 
     `ridge` is its vote on each group's penalty, and `design_effect` by how much cases of one patient or
     machine inflate variances, both Q16. `absent` are the positions of the modalities that it lacks.
-    `validation` is None in the first round. `marks` has one for each column, from rules 7 on.
+    `validation` is None in the first round. `marks` has one for each column, from rules 7 on. From rules 8
+    on, a member that cuts its columns at a wider `limit` than the basis's declares it.
     """
 
     events: _Count = 0
@@ -96,15 +99,16 @@ class Summary(Document):
     absent: tuple[int, ...] = ()
     validation: Validation | None = None
     marks: tuple[Mark, ...] | None = None
+    limit: _Limit | None = None
 
     def document(self) -> Any:
-        """Return the JSON object; it has the key `marks` only if it is set."""
-        return without_unset(Document.document(self), ("marks",))
+        """Return the JSON object; it has the keys `marks` and `limit` only if they are set."""
+        return without_unset(Document.document(self), ("marks", "limit"))
 
     @classmethod
     def from_document(cls, document: object) -> Summary:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, ("marks",)))
+        return cls.completed(document, **unset(document, ("marks", "limit")))
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +135,8 @@ class Fit(Record):
     square of the coefficients' moves in this round, in standard errors, Q16. No further round is due once
     the fit has `converged`. `cases` and `events` are those that the updates with weight declare.
 
-    A model without a precision has its `information` about the common intercept instead, Q16.
+    A model without a precision has its `information` about the common intercept instead, Q16. `limit` is
+    the widest at which its members have cut their columns, if that is not the basis's.
     """
 
     ridge: tuple[_Ridge, ...]
@@ -141,15 +146,16 @@ class Fit(Record):
     events: int
     design_effect: _DesignEffect = ONE
     information: int | None = None
+    limit: _Limit | None = None
 
     def document(self) -> Any:
-        """Return the JSON object; it has the key `information` only if it is set."""
-        return without_unset(Record.document(self), ("information",))
+        """Return the JSON object; it has the keys `information` and `limit` only if they are set."""
+        return without_unset(Record.document(self), ("information", "limit"))
 
     @classmethod
     def from_document(cls, document: object) -> Fit:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, ("information",)))
+        return cls.completed(document, **unset(document, ("information", "limit")))
 
 
 def encode_newton(update: NewtonUpdate) -> bytes:

@@ -9,7 +9,7 @@ Rules:
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import lru_cache
 from itertools import pairwise
@@ -22,6 +22,9 @@ from ledgerfed.protocol.payload import MAX_WIDTH
 
 AUTO: Final = "auto"
 MAX_GROUPS: Final = 64
+USUAL_LIMIT: Final = 4
+WIDEST_LIMIT: Final = 64
+"""In scales from the centre."""
 PARTS: Final = 4
 """The intervals of the horizon in a basis with knots."""
 KNOTS_A_HORIZON: Final = 8
@@ -133,6 +136,10 @@ class RiskBasis(Document):
         """Read the JSON object; InvalidValueError: it is malformed."""
         has_knots = isinstance(document, dict) and bool(document.get("knots"))
         return cls.completed(document) if has_knots else cls.completed(document, knots=())
+
+    def cut_at(self, limit: int | None) -> RiskBasis:
+        """Return the basis with a limit that a member or a model declares; None keeps its own."""
+        return self if limit in (None, self.limit) else replace(self, limit=limit or 0)
 
     @property
     def parts(self) -> int:

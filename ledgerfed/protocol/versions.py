@@ -89,6 +89,8 @@ class Rules:
     without a ridge leaves out its few cases with a rare value; otherwise such a step is undecodable.
     `knows_small_committees`: a committee of two or three has rules of its own
     (`FederationConfig.is_unanimous`); otherwise it has those of any other, with f = 0, and opens no sums.
+    `fits_unlike_columns`: a member of a risk federation may declare a wider limit, and a descent whitens
+    correlated columns and tests its convergence; otherwise the founder's limit holds, and it does neither.
     """
 
     version: int
@@ -97,6 +99,7 @@ class Rules:
     counts_large_sites: bool = False
     marks_columns: bool = False
     knows_small_committees: bool = False
+    fits_unlike_columns: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -118,8 +121,8 @@ RULES_7: Final = Rules(
     knows_small_committees=True,
 )
 """For a configuration of any task that names them (`FederationConfig.rules`)."""
-RULES_8: Final = replace(RULES_7, version=8)
-"""Rules 7 with statistics plans that have no flags (`AnalysisPlan.round_to`)."""
+RULES_8: Final = replace(RULES_7, version=8, fits_unlike_columns=True)
+"""They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
 
 
 @dataclass(frozen=True, slots=True)

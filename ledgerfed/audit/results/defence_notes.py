@@ -75,7 +75,12 @@ def member_rows(found: Defences) -> list[dict[str, Any]]:
 
 
 def _unfinished(found: Defences) -> Iterator[str]:
-    if not found.fit.converged:
+    if not found.fit.converged and found.config.has_descent:
+        yield (
+            f"the fit has not converged by round {found.manifest.round}, so another fit may rank "
+            "and predict better; choose a larger `ridge` or fewer variables, or open updates"
+        )
+    elif not found.fit.converged:
         state = "not all planned sums are in" if found.is_hidden else "the fit has not converged"
         remedy = "" if found.is_hidden else "; if it never does, choose a larger `ridge`"
         yield f"{state} by round {found.manifest.round}, so risks and odds ratios are not final{remedy}"
@@ -152,6 +157,12 @@ def _in_descent(found: Defences, name: Name) -> Iterator[str]:
             f"for {counted:,.0f} ({counted / sent:.0%}): {_lightest(larger, name, lambda m: m.sent)}"
         )
         yield Grave(line) if counted < MOSTLY * sent else line
+    if progress.is_whitened:
+        yield (
+            "the columns are strongly correlated or lie far apart between members, so the fit has opened a "
+            "sketch of them, without outcomes, and whitened them; the ridge is weaker where a column follows "
+            "from others"
+        )
     yield (
         "each member's gradient is clipped and has noise, so odds ratios are approximate. Clipping has left "
         f"about {found.unclipped:.0%} of the cases' weight, and takes most from members unlike the others"
@@ -255,6 +266,12 @@ def _collinear(found: Defences) -> Iterator[str]:
 
 
 def _cut(found: Defences) -> Iterator[str]:
+    if found.fit.limit and (first := found.config.risk):
+        yield (
+            f"some members' values lie far from the founder's, as at another operating point, so the model "
+            f"cuts at {found.fit.limit} scales from the centre, and not at {first.limit}; check that they "
+            "have the same units"
+        )
     cut, lost = found.columns.cut * found.findings.used, found.findings.reasons[CUT]
     if cut.any():
         values = _count(cut.sum(), "value") if found.columns.is_exact else "values"

@@ -17,7 +17,8 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.descent import AGREEMENT, LEVELS_A_UNIT, Stage
 from ledgerfed.protocol.manifest import Manifest, Verdict
 
-SumKind = Literal["directions", "test", "step"]
+SumKind = Literal["directions", "sketch", "test", "step"]
+_DIRECTIONS: Final = "sum of the members' directions"
 TO_CHECK: Final = (
     "That is a statistical finding, and proves no intent: check first whether the outcome is coded the other "
     "way round there, then the columns and their units"
@@ -29,7 +30,7 @@ class FitProgress:
     """A `sum` of the `fit` with this number, after which so many `steps` of the `planned` ones are done.
 
     The test has `rejected` some members in this fit so far. The `opposed` ones failed it too, and stay
-    because a sum could not do without them.
+    because a sum could not do without them. A fit that `is_whitened` opens a sketch of its columns.
     """
 
     fit: int
@@ -38,6 +39,7 @@ class FitProgress:
     planned: int
     rejected: tuple[int, ...] = ()
     opposed: tuple[int, ...] = ()
+    is_whitened: bool = False
 
     @classmethod
     def of(cls, config: FederationConfig, manifest: Manifest) -> FitProgress | None:
@@ -45,14 +47,16 @@ class FitProgress:
         descent = manifest.sums.descent if manifest.sums else None
         if descent is None or config.privacy is None or config.privacy.steps is None:
             return None
-        kind: SumKind = "test" if descent.steps <= 1 else "step"
+        is_test = descent.steps == 1 or any(agreement_of(one) is not None for one in manifest.verdicts)
+        kind: SumKind = "test" if is_test else "step" if descent.steps else "sketch"
         return cls(
             fit=descent.number,
-            sum="directions" if descent.stage is Stage.TEST else kind,
+            sum="directions" if descent.stage in (Stage.SKETCH, Stage.TEST) else kind,
             steps=descent.steps,
             planned=config.privacy.steps,
             rejected=descent.rejected,
             opposed=descent.opposed,
+            is_whitened=descent.sketched > 0,
         )
 
     @property
@@ -67,8 +71,8 @@ class FitProgress:
         test = "test of the directions" + (
             f", and {step}" if self.steps else "; those who remain begin again"
         )
-        stages = {"directions": "sum of the members' directions", "test": test, "step": step}
-        return f"fit {self.fit}: {stages[self.sum]}"
+        stages = {"test": test, "step": step, "sketch": "sketch of the correlated columns"}
+        return f"fit {self.fit}: {stages.get(self.sum, _DIRECTIONS)}"
 
     def findings(self, name: Callable[[int], str]) -> Iterator[str]:
         """Yield who has failed the test, what follows from that, and what to check."""

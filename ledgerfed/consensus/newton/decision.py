@@ -12,6 +12,7 @@ Rules:
 - the penalty of each group of columns is the median of the admitted updates' votes, weighted by influence;
   the intercepts have none beyond the configuration's `prior`;
 - the model solves (sum of weight * R'R + penalties) theta = sum of weight * R'z, exactly;
+- the model's limit is the widest that an update with weight declares;
 - the fit has converged when, from a base model with contributors, the coefficients move by at most a tenth of
   a standard error in the mean square; without a ridge, whose standard errors are quoted, by a hundredth.
 """
@@ -73,6 +74,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         cases=sum(information.update.n_samples for information, _, _ in weighed),
         events=sum(summary.events for _, summary, _ in weighed),
         design_effect=design_effect,
+        limit=max((summary.limit for _, summary, _ in weighed if summary.limit), default=None),
     )
     lenience = ONE if given.rules.counts_large_sites else LENIENCE
     qualities = {v.index: max(0, min(ONE, lenience * (v.score or 0))) for v in verdicts if v.admitted}

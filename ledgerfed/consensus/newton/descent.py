@@ -3,12 +3,17 @@
 Rules:
 - a fit begins with the sum of the members' *directions*, in which each declares its cases, and votes on
   curvature and design effect. The means of their own intercepts and weights are where the descent starts;
+- from rules 8 on, they also vote on the limit that they need, and on whether their columns are correlated.
+  If most say so, or more than f need a wider limit, the next sum is a *sketch* (`whitening`), and the
+  directions are summed again in the whitened columns. Otherwise the founder's limit holds;
 - with the first gradient, each member proves how far its direction agrees with the others' (`agreement`).
   If one fails, it is rejected, that sum is not used, and the rest begin again. Nobody is rejected on a sum of
   directions whose members have not all answered; the rest begin again instead;
 - a member that misses a sum is in no later one of the fit: each return would show more of its gradient;
 - after the last step, the model is the mean of the later half. It has no precision. Until then the earlier
   model stays, and a round has no `fit`;
+- from rules 8 on, it has converged if the mean penalised gradient of those steps is within half a sampling
+  error of zero, in the mean square. Before, every fit says so;
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
   they take part (`risk.model.fit_patients`).
 
@@ -22,17 +27,19 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import Final
 
-from ledgerfed.consensus.aggregation.cholesky import exact
+from ledgerfed.consensus.aggregation.cholesky import clamped, exact
 from ledgerfed.consensus.newton import agreement
 from ledgerfed.consensus.newton.gradient_steps import (
     MOST_CASES,
     Allowance,
     Gradients,
     next_move,
+    penalties_of,
     ridge_of,
     weight_within,
 )
 from ledgerfed.consensus.newton.sums import usual_size
+from ledgerfed.consensus.newton.whitening import WHOLE, sketch_block, whitened
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.descent import AGREEMENT, WEIGHT_BITS, Descent, Stage
 from ledgerfed.protocol.entry import Block, Nearness
@@ -41,15 +48,17 @@ from ledgerfed.protocol.hashing import MAX_NUMBER, require_range
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT, Fit
 from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.risk_basis import AUTO, WIDEST_LIMIT, RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE, lower_median
+from ledgerfed.protocol.versions import rules_of
 
 START: Final = 12 * ONE
 """The radius of a member's own intercepts, Q16."""
 HALF_WEIGHT: Final = 1 << 24
 """A member's own weight of a case is sent from -HALF_WEIGHT for none to HALF_WEIGHT for the most."""
 MOST_CURVATURE: Final = 64 * MAX_WIDTH * ONE
-_VOTES: Final = {Stage.DIRECTIONS: 2, Stage.TEST: 1, Stage.STEP: 0}
+SETTLED: Final = 4
+"""A fit has converged if the square of its gradient is so many times less than sampling would give."""
 
 
 @lru_cache(maxsize=4)
@@ -66,6 +75,13 @@ def is_last_step(before: BatchStart) -> bool:
     return standing(before).steps + 1 == before.privacy.steps
 
 
+def asks_about_columns(before: BatchStart) -> bool:
+    """Return whether the next sum has the votes on limit and correlation."""
+    descent = standing(before)
+    is_first = descent.stage is Stage.DIRECTIONS and not descent.axes
+    return is_first and rules_of(before.config).fits_unlike_columns
+
+
 def _basis(before: BatchStart) -> RiskBasis:
     return read_risk_basis(before.config.basis)
 
@@ -79,18 +95,30 @@ def _blocks(before: BatchStart) -> tuple[Block, ...]:
     descent = standing(before)
     if descent.stage is Stage.DIRECTIONS:
         return _direction_blocks(_basis(before))
+    if descent.stage is Stage.SKETCH:
+        return (sketch_block(_basis(before), descent),)
     return Allowance.of(descent, descent.usual).blocks(_basis(before))
 
 
+def _ranges_of_votes(before: BatchStart) -> dict[str, tuple[int, int]]:
+    stage, limit = standing(before).stage, _basis(before).limit
+    if stage is Stage.TEST:
+        return {"a level of agreement": (agreement.LOWEST, agreement.HIGHEST)}
+    if stage is not Stage.DIRECTIONS:
+        return {}
+    ranges = {"curvature": (1, MOST_CURVATURE), "design effect": (ONE, MAX_DESIGN_EFFECT)}
+    if asks_about_columns(before):
+        ranges |= {"limit": (limit, limit and WIDEST_LIMIT), "correlation": (0, 1)}
+    return {f"the vote on the {name}": ends for name, ends in ranges.items()}
+
+
 def _own_blocks(before: BatchStart, index: int, votes: tuple[int, ...]) -> tuple[Block, ...]:
-    descent = standing(before)
-    require_range("the number of votes", len(votes), _VOTES[descent.stage], _VOTES[descent.stage])
-    if descent.stage is Stage.DIRECTIONS:
-        require_range("the vote on the curvature", votes[0], 1, MOST_CURVATURE)
-        require_range("the vote on the design effect", votes[1], ONE, MAX_DESIGN_EFFECT)
-        return _direction_blocks(_basis(before))
-    if descent.stage is Stage.TEST:
-        require_range("a level of agreement", votes[0], agreement.LOWEST, agreement.HIGHEST)
+    descent, ranges = standing(before), _ranges_of_votes(before)
+    require_range("the number of votes", len(votes), len(ranges), len(ranges))
+    for vote, (name, ends) in zip(votes, ranges.items(), strict=True):
+        require_range(name, vote, *ends)
+    if descent.stage in (Stage.DIRECTIONS, Stage.SKETCH):
+        return _blocks(before)
     return Allowance.of(descent, descent.cases_of(index)).blocks(_basis(before))
 
 
@@ -120,6 +148,8 @@ def _advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
     excluded = tuple(Verdict(index, Reason.EXCLUDED) for index in descent.rejected)
     if descent.stage is Stage.DIRECTIONS:
         result = _unfinished(before, _started(before, descent, opened))
+    elif descent.stage is Stage.SKETCH:
+        result = _unfinished(before, _sketched(before, descent, opened))
     elif descent.stage is Stage.TEST:
         result = _tested(before, descent, opened)
     else:
@@ -146,21 +176,47 @@ def _started(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Desce
     features = len(basis.columns)
     intercepts = (exact(opened.total[features:-1]) << before.base.theta.scale) // (members * ONE)
     weight = (opened.total[-1] + members * HALF_WEIGHT) * basis.parts << WEIGHT_BITS - 2
-    curvatures, effects = zip(*opened.votes, strict=True)
-    return replace(
+    curvatures, effects, *of_columns = zip(*opened.votes, strict=True)
+    descent = replace(
         descent,
-        stage=Stage.TEST,
         members=opened.roster,
         cases=opened.cases,
         usual=min(MOST_CASES, usual_size(opened.cases)),
         curvature=lower_median(curvatures),
         design_effect=lower_median(effects),
         weight=weight_within(basis, weight // (2 * members * HALF_WEIGHT)),
+    )
+    if of_columns and _needs_whitening(before, *of_columns):
+        sketched = sum(map(descent.counts_as, descent.cases))
+        return replace(descent, stage=Stage.SKETCH, limit=max(of_columns[0]), sketched=sketched)
+    return replace(
+        descent,
+        stage=Stage.TEST,
         theta=(*[0] * features, *intercepts),
         move=(0,) * basis.width,
         later=(0,) * basis.width,
         directions=opened.total[:features],
         commitments=opened.commitments,
+    )
+
+
+def _needs_whitening(before: BatchStart, limits: tuple[int, ...], correlated: tuple[int, ...]) -> bool:
+    """Return whether the votes ask for a sketch; f members cannot make the others open one."""
+    wider = sum(limit > _basis(before).limit for limit in limits)
+    return lower_median(correlated) > 0 or wider > before.config.faults
+
+
+def _sketched(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Descent:
+    basis, cases = _basis(before), sum(map(descent.counts_as, opened.cases))
+    fixed = 0 if basis.ridge == AUTO else (ridge_of(basis) * WHOLE << 16) // (cases * descent.weight)
+    unexplained, axes = whitened(basis, opened.total, cases=cases, usual=descent.usual, ridge=fixed)
+    return replace(
+        descent,
+        stage=Stage.DIRECTIONS,
+        members=opened.roster,
+        cases=opened.cases,
+        unexplained=unexplained,
+        axes=axes,
     )
 
 
@@ -176,6 +232,10 @@ def _tested(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchR
             members=staying,
             cases=tuple(map(descent.cases_of, staying)),
             rejected=tuple(sorted((*descent.rejected, *rejected))),
+            limit=descent.limit,
+            sketched=descent.sketched,
+            unexplained=descent.unexplained,
+            axes=descent.axes,
         )
         result = _unfinished(before, again)
     else:
@@ -196,7 +256,7 @@ def _verdicts(levels: Mapping[int, int], rejected: tuple[int, ...]) -> tuple[Ver
 def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchResult:
     basis, planned = _basis(before), before.privacy.steps or 1
     found = Gradients.of(basis, opened.total, [Allowance.of(descent, cases) for cases in opened.cases])
-    move = next_move(basis, descent, found, opened.members, before.base.theta.scale)
+    move, pull = next_move(basis, descent, found, opened.members, before.base.theta.scale)
     theta, is_averaged = exact(descent.theta) + move, descent.steps >= planned // 2
     after = replace(
         descent,
@@ -210,6 +270,9 @@ def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Batch
         later=tuple((exact(descent.later) + is_averaged * theta).tolist()),
         counted=min(MAX_NUMBER, descent.counted + is_averaged * found.counted),
     )
+    if is_averaged and rules_of(before.config).fits_unlike_columns:
+        slope = pull + exact(descent.slope or 0)
+        after = replace(after, slope=tuple(clamped(slope, MAX_NUMBER).tolist()))
     return _unfinished(before, after) if after.steps < planned else _finished(before, after, found)
 
 
@@ -217,15 +280,19 @@ def _finished(before: BatchStart, descent: Descent, last: Gradients) -> BatchRes
     basis, base, averaged = _basis(before), before.base, descent.steps - descent.steps // 2
     theta = FixedVector(tuple(value // averaged for value in descent.later), base.theta.scale)
     cases = min(MAX_NUMBER, sum(descent.cases))
+    penalties = [*zip(basis.columns, penalties_of(basis, descent), strict=True)]
+    by_group = ([own for column, own in penalties if column.group == k] for k in range(basis.groups))
+    sampling = len(penalties) * averaged**2 * last.whole * descent.design_effect
     fit = Fit(
-        (ridge_of(basis),) * basis.groups,
+        tuple(lower_median(group or [ridge_of(basis)]) for group in by_group),
         step=0,
-        converged=True,
+        converged=SETTLED * sum(value * value for value in descent.slope) <= sampling,
         cases=cases,
         events=min(cases, max(0, last.events)),
         design_effect=descent.design_effect,
         information=max(1, descent.counted // averaged),
+        limit=descent.limit if descent.limit > basis.limit else None,
     )
-    done = replace(descent, stage=Stage.DONE, theta=(), move=(), later=())
+    done = replace(descent, stage=Stage.DONE, theta=(), move=(), later=(), slope=(), unexplained=(), axes=())
     model = replace(base, contributors=len(descent.members), theta=theta)
     return BatchResult(model, before.sums.totals, fit=fit, descent=done)

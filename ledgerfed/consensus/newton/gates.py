@@ -1,6 +1,7 @@
 """The gates V4 to V6 of the scheme `newton`. They refuse only what no real rows can give.
 
-Rules, for n cases, each of them a row in at most K intervals, and columns that are cut at L:
+Rules, for n cases, each of them a row in at most K intervals, and columns that are cut at L, which is
+the basis's limit or the wider one that the update declares:
 - V5 the update declares at least `min_events` events and as many non-events, which sum to n, and votes on the
   penalty of every group;
 - V5 a row's weight p(1 - p) is at most 1/4, so the information is at most nK/4 about an intercept and nKL^2/4
@@ -47,17 +48,22 @@ def step_of(candidate: Candidate) -> tuple[ExactInformation, Summary]:
 
 
 def check_form(config: FederationConfig, update: AnyUpdate) -> Reason | None:
-    """Return UNDECODABLE for a step that marks columns under rules that know no marks (gate V4)."""
-    is_marked = isinstance(update, NewtonUpdate) and update.summary.marks is not None
-    if is_marked and not rules_of(config).marks_columns:
+    """Return UNDECODABLE for a step with marks, or a limit, that the rules do not allow (gate V4)."""
+    if not isinstance(update, NewtonUpdate):
+        return None
+    summary, rules = update.summary, rules_of(config)
+    if summary.marks is not None and not rules.marks_columns:
+        return Reason.UNDECODABLE
+    is_wider = 0 < read_risk_basis(config.basis).limit < (summary.limit or 0)
+    if summary.limit is not None and not (is_wider and rules.fits_unlike_columns):
         return Reason.UNDECODABLE
     return None
 
 
 def check_values(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
     """Return the candidate with its measures, and with the reason if its own values fail V5."""
-    basis = read_risk_basis(config.basis)
     information, summary = step_of(candidate)
+    basis = read_risk_basis(config.basis).cut_at(summary.limit)
     cases = information.update.n_samples
     counts = {"events": summary.events, "samples": cases}
     if min(summary.events, summary.non_events) < basis.min_events:

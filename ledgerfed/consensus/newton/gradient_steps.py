@@ -10,7 +10,9 @@ for each interval of the horizon if these have their own intercepts. Rules:
   a member count for more than two usual ones;
 - the features take the step and momentum that are best between the ridge and the voted curvature. The
   intercepts take half a Newton step on the cells' information, with the same momentum;
-- the ridge is the founder's, shrunk as the gradients were by clipping, or else RIDGE for each feature.
+- the ridge is the founder's, shrunk as the gradients were by clipping, or else RIDGE for each feature;
+- with a whitening, gradients are sent and steps taken in the whitened columns. RIDGE is then multiplied by
+  the variance of each column that the others leave unexplained.
 
 Internal: it may change in any release.
 """
@@ -25,6 +27,7 @@ from typing import Final
 from ledgerfed.consensus.aggregation.bounded_step import LARGEST_COEFFICIENT
 from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, clamped, diagonal_matrix, exact, root
 from ledgerfed.consensus.newton.sums import chosen_ridge
+from ledgerfed.consensus.newton.whitening import WHOLE, Whitening
 from ledgerfed.protocol.descent import WEIGHT_BITS, Descent
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
@@ -156,22 +159,41 @@ def weight_within(basis: RiskBasis, weight: int) -> int:
     return min(max(weight, LEAST_WEIGHT), basis.parts << WEIGHT_BITS - 2)
 
 
-def next_move(basis: RiskBasis, descent: Descent, found: Gradients, members: int, scale: int) -> Exact:
-    """Return the step from `descent.theta`, at that `scale`; no coefficient goes beyond the largest."""
+def penalties_of(basis: RiskBasis, descent: Descent) -> Exact:
+    """Return each feature's penalty in a fit, Q16."""
+    if basis.ridge == AUTO and descent.unexplained:
+        return exact(ridge_of(basis) * exact(descent.unexplained) // WHOLE)
+    return exact([ridge_of(basis)] * len(basis.columns))
+
+
+def next_move(
+    basis: RiskBasis, descent: Descent, found: Gradients, members: int, scale: int
+) -> tuple[Exact, Exact]:
+    """Return the step from `descent.theta`, at that `scale`, and the features' penalised gradient, Q16.
+
+    No coefficient goes beyond the largest.
+    """
     features, theta = len(basis.columns), exact(descent.theta)
-    ridge = ridge_of(basis) if basis.ridge == AUTO else ridge_of(basis) * found.counted // found.whole
-    steepest = HEADROOM * descent.curvature * found.whole // ONE**2 + ridge + 1
+    whitening, penalties = Whitening.of(basis, descent), penalties_of(basis, descent)
+    if basis.ridge != AUTO:
+        penalties = penalties * found.counted // found.whole
+    high, low = _curvatures(basis, descent, found, penalties * whitening.weights**2 // ONE**2)
+    pull = (found.features << scale) - whitening.transposed_times(penalties * theta[:features])
+    of_features = whitening.times(4 * ONE * pull // (high + low) ** 2)
+    of_intercepts = _newton_step(basis, theta[features:], found, members, scale) // 2
+    kept = exact(descent.move) * (high - low) ** 2 // (high + low) ** 2
+    moved = theta + kept + exact([*of_features, *of_intercepts])
+    return exact(clamped(moved, LARGEST_COEFFICIENT << scale) - theta), exact(pull >> scale)
+
+
+def _curvatures(basis: RiskBasis, descent: Descent, found: Gradients, ridges: Exact) -> tuple[int, int]:
+    """Return the roots of the largest and the least curvature that step and momentum are made for, Q16."""
+    steepest = HEADROOM * descent.curvature * found.whole // ONE**2 + max(ridges) + 1
     high = isqrt(steepest * ONE)
     condition = min(MOST_CONDITION, max(LEAST_CONDITION, 10 * descent.curvature**2 // ONE))
     if any(column.flag and column.centre not in COMMON for column in basis.columns):
         condition = max(condition, RARE_CONDITION)
-    low = min(high, isqrt(max(FLATTEST * ridge, steepest * ONE**2 // condition)))
-    pull = (found.features << scale) - ridge * theta[:features]
-    of_features = 4 * ONE * pull // (high + low) ** 2
-    of_intercepts = _newton_step(basis, theta[features:], found, members, scale) // 2
-    kept = exact(descent.move) * (high - low) ** 2 // (high + low) ** 2
-    moved = theta + kept + exact([*of_features, *of_intercepts])
-    return exact(clamped(moved, LARGEST_COEFFICIENT << scale) - theta)
+    return high, min(high, isqrt(max(FLATTEST * min(ridges), steepest * ONE**2 // condition)))
 
 
 def _newton_step(basis: RiskBasis, intercepts: Exact, found: Gradients, members: int, scale: int) -> Exact:

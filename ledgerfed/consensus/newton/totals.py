@@ -59,9 +59,10 @@ def is_totals(manifest: Manifest) -> bool:
 
 
 def basis_in_force(config: FederationConfig, manifest: Manifest | None) -> RiskBasis:
-    """Return the basis in whose units a round's model stands; InvalidValueError: the scheme is another."""
+    """Return the basis with a round's units and its model's limit; InvalidValueError: there is none."""
     totals = manifest.sums.totals if manifest and manifest.sums else ()
-    return refined(_founding_basis(config), totals)
+    limit = manifest.fit.limit if manifest and manifest.fit else None
+    return refined(_founding_basis(config), totals).cut_at(limit)
 
 
 @lru_cache(maxsize=16)

@@ -28,10 +28,11 @@ from ledgerfed.node.rounds.task import NodeTask
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.node.training.self_check import unless_refused
 from ledgerfed.node.training.task import RoundStart
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.payload import Update
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.tasks.risk.due import FitStatus, fit_status
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.model.behind import Behind, Present
@@ -126,9 +127,9 @@ class _Offer:
     drops: _Retractions
 
     @classmethod
-    def of(cls, cases: Cohort | None, cohort: Cohort, basis: RiskBasis) -> _Offer:
+    def of(cls, cases: Cohort | None, cohort: Cohort, config: FederationConfig) -> _Offer:
         """Return the offer of those `cases` of a `cohort` that may be sent; they are None if none may."""
-        task = RiskTask(cases, basis)
+        task, basis = RiskTask.of(cases, config), read_risk_basis(config.basis)
         retracts = _Retractions(cohort, basis)
         if cases is None:
             return cls(task=task, record=b"", as_written=b"", retracts=retracts, drops=retracts)
@@ -222,7 +223,7 @@ class NodeRisk(NodeTask):
                 else:
                     self._reporter.note("note", note, EVER)
                     self._reporter.hindered(HELD_BACK, note)
-            self._offered = _Offer.of(cases, cohort, basis)
+            self._offered = _Offer.of(cases, cohort, self._chain.config)
         return self._offered
 
     def _without_rare(self, cohort: Cohort) -> Cohort:

@@ -25,6 +25,7 @@ from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import RISK
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.products import is_risk, require_own_data
 from ledgerfed.tasks.risk.model.own_weight import own_weight
@@ -96,8 +97,14 @@ class RiskMember(Withdrawing):
 
     @property
     def basis(self) -> RiskBasis:
-        """The outcome, encoders and columns of the shared model, with the shared units that are in force."""
-        return basis_in_force(self._config, self._last() if self._founding.has_ranges else None)
+        """The outcome, encoders and columns of the shared model, with the units and the limit in force."""
+        if not self._founding.has_ranges and not rules_of(self._config).fits_unlike_columns:
+            return self._founding
+        return basis_in_force(self._config, self._last_fitted() or self._last())
+
+    def basis_of(self, certified: Certified) -> RiskBasis:
+        """Return the basis with the limit of a certified model, which may be an earlier one."""
+        return self.basis.cut_at(certified.fit.limit or self._founding.limit)
 
     @property
     def needed_history(self) -> dict[str, str]:
@@ -195,6 +202,7 @@ class RiskMember(Withdrawing):
         from ledgerfed.tasks.risk.cohort_files import own_settings, own_tables
         from ledgerfed.tasks.risk.model.predict import Predictions, Predictor, traced
         from ledgerfed.tasks.risk.model.since_entry import OwnLog
+        from ledgerfed.tasks.risk.model.totals import in_units
 
         last = last or self.certified()
         data = self.data
@@ -208,7 +216,8 @@ class RiskMember(Withdrawing):
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
         settings = own_settings(data.source)
-        predictor = Predictor.of(self.basis, last.model, last.fit, cohort, last.weight)
+        basis = self.basis_of(last)
+        predictor = Predictor.of(basis, last.model, last.fit, cohort and in_units(cohort, basis), last.weight)
         found = predictor.predict(
             settings.cases(self._founding, cases),
             settings.each(modalities) if modalities else tables.modalities,

@@ -19,9 +19,10 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from ledgerfed.consensus.newton import agreement
-from ledgerfed.consensus.newton.descent import is_last_step, standing
+from ledgerfed.consensus.newton.descent import asks_about_columns, is_last_step, standing
 from ledgerfed.consensus.newton.gradient_steps import Allowance
 from ledgerfed.consensus.newton.totals import refined, totals_are_due
+from ledgerfed.consensus.newton.whitening import Whitening
 from ledgerfed.data.modalities.labels import counted
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import Span
@@ -32,7 +33,10 @@ from ledgerfed.protocol.descent import Descent, Stage
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.fit_patients import DOUBTS, MOST_ANSWERS, MOST_FITS, FitPatients
-from ledgerfed.tasks.risk.model.gradients import direction_of, events_of, gradient_of
+from ledgerfed.tasks.risk.model.gradients import direction_of, events_of, gradient_of, sketch_numbers
+from ledgerfed.tasks.risk.model.imputation import completed_alone
+from ledgerfed.tasks.risk.model.own_limit import widened
+from ledgerfed.tasks.risk.model.sketch import is_correlated
 from ledgerfed.tasks.risk.model.sum_task import cases_of
 from ledgerfed.tasks.risk.model.totals import in_units, totals_lacks, totals_summand
 
@@ -87,15 +91,27 @@ class DescentSums:
         descent, patients = standing(before), self.patients(start)
         basis, converted = self._in_units(cohort, before.sums.totals)
         used = converted[cases_of(cohort, patients.chosen)]
-        rows, seed = used.rows(basis), self._seed(descent, patients)
+        if descent.limit:
+            used, basis = widened(used, basis, descent.limit)
+        rows, seed, whitening = used.rows(basis), self._seed(descent, patients), Whitening.of(basis, descent)
         if descent.stage is Stage.DIRECTIONS:
-            values, votes = direction_of(used, rows, basis, seed)
-            return Summand(values, len(used), patients.spends(), votes)
+            values, votes = direction_of(used, rows, basis, seed, whitening)
+            of_columns = _votes_on_columns(used, basis) if asks_about_columns(before) else ()
+            return Summand(values, len(used), patients.spends(), (*votes, *of_columns))
         cases = descent.cases_of(start.index)
+        if descent.stage is Stage.SKETCH:
+            return Summand(tuple(sketch_numbers(used, basis, descent, cases, seed)), cases, patients.spends())
         allowed = Allowance.of(descent, cases)
         theta = np.ldexp(np.array(descent.theta, np.float64), -before.base.theta.scale)
         values = gradient_of(
-            used, rows, basis, theta=theta, share=allowed.cases / cases, allowed=allowed, seed=seed
+            used,
+            rows,
+            basis,
+            theta=theta,
+            share=allowed.cases / cases,
+            allowed=allowed,
+            seed=seed,
+            whitening=whitening,
         )
         events = events_of(used, seed if descent.number > 1 else None) if is_last_step(before) else 0
         level = (level_of(descent, start.tested),) if descent.stage is Stage.TEST and start.tested else ()
@@ -124,6 +140,12 @@ class DescentSums:
         if patients.doubts:  # its count of answers may have begun again
             question.append(patients.doubts)
         return hmac.digest(self.secret, b"noise " + canonical_json({"question": question}), "sha256")
+
+
+def _votes_on_columns(cohort: Cohort, basis: RiskBasis) -> tuple[int, int]:
+    """Return the limit that a member needs, and whether its columns are correlated at that limit."""
+    cohort, basis = widened(cohort, basis)
+    return basis.limit, int(is_correlated(completed_alone(cohort.design, basis), basis))
 
 
 def level_of(descent: Descent, values: Sequence[int]) -> int:

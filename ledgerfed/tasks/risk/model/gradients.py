@@ -7,6 +7,7 @@ Rules:
   without a member do not show its events. Only the first fit's total of events is exact;
 - a gradient is clipped to CLIP reaches, and both get noise of NOISE. That is no differential privacy;
 - a modality that a case lacks is filled in from the member's other cases;
+- in a fit with a whitening, directions and gradients are those of the whitened columns;
 - a vote has three significant bits.
 
 Internal: it may change in any release.
@@ -25,9 +26,12 @@ from scipy.special import ndtri
 from ledgerfed.consensus.newton import agreement
 from ledgerfed.consensus.newton.descent import HALF_WEIGHT, MOST_CURVATURE, START
 from ledgerfed.consensus.newton.gradient_steps import BITS, MOST_EVENTS, Allowance, cell_levels
+from ledgerfed.consensus.newton.whitening import BITS as SKETCH_BITS
+from ledgerfed.consensus.newton.whitening import Whitening, combinations, sketch_block
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import FitError
 from ledgerfed.node.training.bounded_update import MARGIN
+from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
@@ -36,6 +40,7 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed_alone
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.newton import site_intercept
+from ledgerfed.tasks.risk.model.sketch import in_whitened, sketch_of
 from ledgerfed.tasks.risk.model.units import Design
 from ledgerfed.tasks.risk.model.validation import design_effect_in
 
@@ -47,10 +52,11 @@ TRUSTED: Final = 10
 
 
 def direction_of(
-    cohort: Cohort, rows: RiskRows, basis: RiskBasis, seed: bytes
+    cohort: Cohort, rows: RiskRows, basis: RiskBasis, seed: bytes, whitening: Whitening | None = None
 ) -> tuple[tuple[int, ...], tuple[int, int]]:
     """Return a member's numbers in the sum of directions, and its votes; `seed` is secret and new."""
     rows = _completed(cohort, rows, basis)
+    rows = replace(rows, X=in_whitened(rows.X, whitening))
     alone, root = replace(rows, X=rows.X[:, :0]), np.sqrt(len(basis.columns))
     own = alone.fit(0.0)
     residuals, weights = (part.sum(1) for part in alone.residuals(alone.log_odds(own)))
@@ -81,6 +87,7 @@ def gradient_of(
     share: float,
     allowed: Allowance,
     seed: bytes,
+    whitening: Whitening | None = None,
 ) -> tuple[int, ...]:
     """Return a member's numbers in a step at `theta`, but for its events; a case counts by the `share`."""
     features, spread = len(basis.columns), allowed.spread / ONE
@@ -89,7 +96,7 @@ def gradient_of(
     residuals, weights = rows.residuals(log_odds)
     # the features are fitted beside a site's own intercept, and the common one without it
     own = site_intercept(rows, basis, theta, cohort.units)[0]
-    gradient = share * rows.residuals(log_odds + own)[0].sum(1) @ rows.X
+    gradient = in_whitened(share * rows.residuals(log_odds + own)[0].sum(1) @ rows.X, whitening)
     kept = _kept(gradient, CLIP * allowed.reach(features) / ONE * np.sqrt(features))
     cells = _cells(rows, basis)
     observed, information = (share * np.einsum("nk,nkc->c", part, cells) for part in (residuals, weights))
@@ -106,6 +113,14 @@ def gradient_of(
     return tuple(
         x for part, radius in zip(parts, radii, strict=True) for x in _within(np.ldexp(part, BITS), radius)
     )
+
+
+def sketch_numbers(cohort: Cohort, basis: RiskBasis, descent: Descent, cases: int, seed: bytes) -> list[int]:
+    """Return the numbers in the sum of sketches of a member that has declared so many cases."""
+    rng = np.random.default_rng(int.from_bytes(seed))
+    X, size = completed_alone(cohort.design, basis), descent.counts_as(cases) / descent.usual
+    sketch = sketch_of(X, combinations(basis, descent), size, rng)
+    return _within(np.ldexp(sketch.ravel(), SKETCH_BITS), sketch_block(basis, descent).radius)
 
 
 def events_of(cohort: Cohort, seed: bytes | None = None) -> int:

@@ -13,10 +13,11 @@ from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.data.regression import family_tag, quantise
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.task import RoundStart
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.newton import NewtonUpdate, Summary
 from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, Update
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.baseline import shown_terms
@@ -27,6 +28,7 @@ from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
 from ledgerfed.tasks.risk.model.masking import masked
 from ledgerfed.tasks.risk.model.newton import newton_step, square_root
+from ledgerfed.tasks.risk.model.own_limit import widened
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.ridge import choose_ridge, first_ridge
 from ledgerfed.tasks.risk.model.shared_model import Step, in_floats
@@ -52,6 +54,14 @@ class RiskTask:
     basis: RiskBasis
     is_honest: bool = True
 
+    @classmethod
+    def of(cls, cohort: Cohort | None, config: FederationConfig) -> RiskTask:
+        """Return an honest member's task, at the limit that its cases need if the rules allow that."""
+        basis = read_risk_basis(config.basis)
+        if cohort is None or not rules_of(config).fits_unlike_columns:
+            return cls(cohort, basis)
+        return cls(*widened(cohort, basis))
+
     def update(self, start: RoundStart) -> Update:
         """Return the Newton step about the base model; InvalidValueError: it would disclose too few cases."""
         cohort, basis = self._sendable(), self.basis
@@ -73,9 +83,13 @@ class RiskTask:
         )
         absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
         cap = start.config.gates.sample_cap / ONE if rules_of(start.config).counts_large_sites else np.inf
-        vote = _ridge_vote(basis, start.history, start.last, start.round - start.fit_began, cap)
+        vote = _ridge_vote(
+            read_risk_basis(start.config.basis), start.history, start.last, start.round - start.fit_began, cap
+        )
         marks = self._marks if rules_of(start.config).marks_columns else None
-        summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked, marks)
+        wider = basis.limit if basis.limit > read_risk_basis(start.config.basis).limit else None
+        counts = cohort.events, len(cohort) - cohort.events
+        summary = Summary(*counts, vote, effect, absent, checked, marks, wider)
         return NewtonUpdate.of(information, summary)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:

@@ -71,7 +71,7 @@ class SingleModalities:
         on_progress: Callable[[str], None],
     ) -> SingleModalities:
         """Run the rounds of each; FitError: those of one give no model."""
-        basis = (whole.secure and whole.secure.risk) or whole.basis  # as it was founded
+        basis = (whole.secure and whole.secure.risk) or whole.first_basis
         names, federations = _with_columns(basis), {}
         for name in names if len(names) > 1 else ():
             on_progress(f"training on {name} alone")

@@ -107,7 +107,7 @@ def cross_validated(
     risks = {name: np.zeros((len(MODELS), len(cohort))) for name, cohort in cohorts.items()}
     for k in range(FOLDS):
         rest = {name: cohort[folds[name] != k] for name, cohort in cohorts.items()}
-        basis = federation.basis if federation.secure else for_fold(federation.basis, rest)
+        basis = federation.first_basis if federation.secure else for_fold(federation.first_basis, rest)
         try:
             trained = RiskFederation.train(basis, rest, attacks, lambda _: None, secure=federation.secure)
         except (InvalidValueError, FitError) as error:

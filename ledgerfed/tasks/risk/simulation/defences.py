@@ -37,7 +37,7 @@ def defences_of(federation: RiskFederation) -> Defences:
     basis = federation.basis
     rounds = federation.rounds
     cohorts = [*federation.cohorts.values()]
-    config = federation.secure or risk_configuration(NAME, basis, len(cohorts))
+    config = federation.secure or risk_configuration(NAME, federation.first_basis, len(cohorts))
     last = rounds.decided[-1]
     fitted = [task.cohort or cohort for cohort, task in zip(cohorts, federation.tasks.values(), strict=True)]
     if federation.secure is None:

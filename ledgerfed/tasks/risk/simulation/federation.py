@@ -67,6 +67,7 @@ class RiskFederation:
     """Members by name with their cohorts and honest tasks, and the result of their rounds.
 
     Under secure sums, `secure` is the configuration, and basis and cohorts are in the units in force.
+    They have the model's limit, which may be wider than the `first_limit` of the founding.
     """
 
     basis: RiskBasis
@@ -75,6 +76,7 @@ class RiskFederation:
     rounds: RiskRounds
     secure: FederationConfig | None = None
     _predictors: dict[str | None, Predictor] = field(default_factory=dict)
+    first_limit: int | None = None
 
     @classmethod
     def train(
@@ -91,9 +93,10 @@ class RiskFederation:
             return cls._from_sums(secure, cohorts, attacks, on_progress, workspace)
         require_senders(basis, cohorts)
         config = risk_configuration(NAME, basis, len(cohorts))
-        tasks = {name: RiskTask(without_rare(cohort, config), basis) for name, cohort in cohorts.items()}
+        tasks = {name: RiskTask.of(without_rare(cohort, config), config) for name, cohort in cohorts.items()}
         played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
-        return cls(basis, cohorts, tasks, play_risk(basis, played, on_progress, workspace))
+        rounds = play_risk(basis, played, on_progress, workspace)
+        return cls(basis, cohorts, tasks, rounds, first_limit=basis.limit)._with(rounds)
 
     @classmethod
     def _from_sums(
@@ -112,7 +115,13 @@ class RiskFederation:
         rounds = play_sums(config, {name: task(name) for name in cohorts}, on_progress, workspace)
         basis = basis_in_force(config, rounds.decided[-1])
         cohorts = {name: in_units(cohort, basis) for name, cohort in cohorts.items()}
-        return cls(basis, cohorts, {name: RiskTask(c, basis) for name, c in cohorts.items()}, rounds, config)
+        tasks = {name: RiskTask(cohort, basis) for name, cohort in cohorts.items()}
+        return cls(basis, cohorts, tasks, rounds, config, first_limit=basis_in_force(config, None).limit)
+
+    @property
+    def first_basis(self) -> RiskBasis:
+        """The basis with the founder's limit, from which another fit of these cohorts begins."""
+        return self.basis.cut_at(self.first_limit)
 
     def after_round(self, number: int) -> RiskFederation:
         """Return the federation with the model of an earlier round; NotFoundError: it has none such."""
@@ -122,7 +131,13 @@ class RiskFederation:
         require_round(number, kept)
         model, fit = kept[number]
         decided = tuple(m for m in rounds.decided if m.round <= number)
-        return replace(self, rounds=replace(rounds, model=model, fit=fit, decided=decided), _predictors={})
+        return self._with(replace(rounds, model=model, fit=fit, decided=decided))
+
+    def _with(self, rounds: RiskRounds) -> RiskFederation:
+        """Return the federation after these rounds, at their model's limit."""
+        basis = self.first_basis.cut_at(rounds.fit.limit)
+        cohorts = {name: in_units(cohort, basis) for name, cohort in self.cohorts.items()}
+        return replace(self, basis=basis, cohorts=cohorts, rounds=rounds, _predictors={})
 
     def predictor(self, member: str | None) -> Predictor:
         """Return what a member predicts with; for None, the global model, as it is exported."""
