@@ -26,13 +26,13 @@ import tempfile
 import zipfile
 from bisect import bisect_right
 from fractions import Fraction
-from functools import cache, lru_cache
+from functools import cache, lru_cache, reduce
 from itertools import accumulate, count, groupby, islice, pairwise, zip_longest
 from math import frexp, isqrt, ldexp, log, prod, sqrt
 from operator import mul
 from pathlib import Path
 from random import Random
-from statistics import median, median_high
+from statistics import median, median_high, median_low
 
 from btclib_secp256k1 import keys, recovery
 from Crypto.Hash import keccak
@@ -654,6 +654,10 @@ def newton_step(config, manifest, openings, blobs):
     is_penalised = has_ridge(config["basis"])
     move = [new - old for new, old in zip(theta, before, strict=True)]
     size = dot(move, [dot(row, move) for row in matrix]) // (len(move) << 80 + 2 * config["theta_scale"])
+    limit = max(steps[index][0].get("limit", 0) for index in weights)
+    is_allowed = config["rules"] >= 8 and 0 < config["basis"]["limit"] < limit <= 64
+    need(is_allowed or not limit, f"an update with the limit {limit} has weight")
+    same("the limit of the fit", limit, fit.get("limit", 0))
     return model_hash(config, len(weights), theta, precision), fit | {
         "step": min(size, (1 << 53) - 1),
         "converged": contributors > 0 and size <= ONE // (100 if is_penalised else 10_000),
@@ -1913,6 +1917,42 @@ def failing(levels):
     return sorted((i for i in against if 2 * against[i] <= worst), key=lambda i: (against[i], i))
 
 
+def contracted(vector, axis):
+    length, along = isqrt((1 << 20) + dot(axis, axis) << 32), dot(vector, axis) << 32
+    return [x - along * v // (length * (length + (1 << 26))) for x, v in zip(vector, axis, strict=True)]
+
+
+def column_weights(unexplained, k):
+    """Return the odds of a column's leverage among k combinations, and the columns' weights."""
+    odds = min(2 * ONE, k * ONE // max(1, 2 * len(unexplained) - k))
+    return odds, [isqrt((odds << 40) // left) for left in unexplained]
+
+
+def whitening(sample, flags, ridge):
+    """Return `unexplained` and `axes` for a sample [p][k]."""
+
+    def weighted():
+        weights = column_weights(left, len(sample[0]))[1]
+        return [[value * weight >> 16 for value in row] for row, weight in zip(sample, weights, strict=True)]
+
+    odds = column_weights([1] * len(sample), len(sample[0]))[0]
+    least = min(1 << 36, max(1 << 12, ridge * odds >> 16))
+    left = [max(1 << 24, least)] * len(sample)
+    for _ in range(12):
+        columns = turned(weighted())
+        matrix = [[(dot(a, b) >> 40) + UNIT * (a is b) for b in columns] for a in columns]
+        for j, solved in enumerate(turned(Factor(matrix).under(columns))):
+            h = min(dot(solved, solved) >> 40, UNIT - (1 << 30))
+            variance = min(1 << 24, max(1, dot(sample[j], sample[j]) >> 53))
+            found = (left[j] * h << 40) // ((UNIT - h) * odds * variance)
+            left[j] = left[j] if flags[j] else min(1 << 36, max(least, found))
+    rest, axes = turned(weighted()), []
+    while rest:
+        axis = [value >> 30 for value in rest[0]]
+        rest, axes = [contracted(one, axis) for one in rest[1:]], axes + axis
+    return {"unexplained": left, "axes": axes}
+
+
 class Descent:
     """The next sum of a fit by descent, under the configuration with this name."""
 
@@ -1943,6 +1983,10 @@ class Descent:
     def blocks(self, cases):
         if self.stage == "directions":
             return [(self.p, 1 << 18), (self.q, 12 * ONE), (1, 1 << 24)]
+        if self.stage == "sketch":
+            k = isqrt(9 * self.fit["sketched"] * ONE // (4 * self.fit["design_effect"]))
+            size = self.p * max(8, min(k, 4 * self.p, 16384 // self.p, 96))
+            return [(size, isqrt(size) * max(4, self.fit.get("limit", 0)) << 9)]
         (_, reach, middle), c = self.allowance(cases), len(self.cells)
         gradient = (isqrt(self.p * (45875 * 256 * reach) ** 2) >> 32) + 1
         by_cell = [(c, 3 * reach + ONE >> 8), (c, 2 * middle)]
@@ -1956,9 +2000,9 @@ class Descent:
             need(cases >= self.config["privacy"]["min_cases"], f"member {member} has too few cases")
         else:
             same(f"the cases that member {member} declares", cases, known[member])
-        ranges = {"directions": [(1, 1 << 32), (ONE, 1024 * ONE)], "test": [(-64, 32)], "step": []}[
-            self.stage
-        ]
+        ranges = {"directions": [(1, 1 << 32), (ONE, 1024 * ONE)], "test": [(-64, 32)]}.get(self.stage, [])
+        if self.stage == "directions" and self.config["rules"] >= 8 and "axes" not in self.fit:
+            ranges += [(self.basis["limit"], self.basis["limit"] and 64), (0, 1)]
         are_within = all(low <= vote <= high for vote, (low, high) in zip(votes, ranges, strict=False))
         need(len(votes) == len(ranges) and are_within, f"member {member} has the votes {votes}")
 
@@ -1977,6 +2021,8 @@ class Descent:
         fit = self.fit | {"members": [*cases], "cases": [*cases.values()]}
         if self.stage == "directions":
             return self.base["hash"], None, self.started(fit, total, [*votes.values()], commitments)
+        if self.stage == "sketch":
+            return self.base["hash"], None, fit | self.sketched(fit, total) | {"stage": "directions"}
         if self.stage == "test":
             failed = failing({member: level for member, (level,) in votes.items()})
             is_whole = fit["members"] == self.fit["members"]
@@ -1984,6 +2030,7 @@ class Descent:
             if out or (failed and not is_whole):
                 rest = {member: own for member, own in cases.items() if member not in out}
                 again = new_fit(fit["number"], fit["config"]) | {"rejected": sorted(fit["rejected"] + out)}
+                again |= {key: fit[key] for key in ("limit", "sketched", "unexplained", "axes") if key in fit}
                 return self.base["hash"], None, again | {"members": [*rest], "cases": [*rest.values()]}
             fit |= {"opposed": sorted(failed), "directions": [], "commitments": []}
         return self.stepped(fit, total)
@@ -1994,19 +2041,42 @@ class Descent:
     def started(self, fit, total, votes, commitments):
         p, members, zeros = self.p, len(votes), [0] * (self.p + self.q)
         intercepts = [(value << self.config["theta_scale"]) // (members * ONE) for value in total[p:-1]]
-        curvature, effect = (sorted(column)[(members - 1) // 2] for column in turned(votes))
-        return fit | {
-            "stage": "test",
+        curvature, effect, *of_columns = (sorted(column)[(members - 1) // 2] for column in turned(votes))
+        fit = fit | {
             "usual": min(1 << 19, sorted(fit["cases"], reverse=True)[max(1, (members - 1) // 3)]),
             "curvature": curvature,
             "design_effect": effect,
             "weight": self.held(32 * self.parts * (total[-1] + (members << 24)) // members),
+        }
+        limits = [own[2] for own in votes if of_columns]
+        wider = sum(limit > self.basis["limit"] for limit in limits)
+        if of_columns and (of_columns[1] or wider > faults_of(self.config["committee"])):
+            fit |= {"stage": "sketch", "sketched": self.counts(fit)}
+            return fit | ({"limit": max(limits)} if max(limits) else {})
+        return fit | {
+            "stage": "test",
             "theta": zeros[:p] + intercepts,
             "move": zeros,
             "later": zeros,
             "directions": total[:p],
             "commitments": commitments,
         }
+
+    def counts(self, fit):
+        sizes = ((min(cases, fit["usual"]), cases) for cases in fit["cases"])
+        return sum(min(isqrt(size * cases), 2 * size) for size, cases in sizes)
+
+    def sketched(self, fit, total):
+        k, counts = len(total) // self.p, self.counts(fit)
+        unit = max(1, isqrt((k * counts << 32) // fit["usual"]))
+        sample = [[(value << 46) // unit for value in row] for row in chunks(total, k)]
+        ridge = 0 if self.basis["ridge"] == "auto" else (self.ridge << 40) // (counts * fit["weight"])
+        return whitening(sample, [column["flag"] for column in self.basis["columns"]], ridge)
+
+    def penalties(self, fit):
+        if self.basis["ridge"] == "auto" and "unexplained" in fit:
+            return [self.ridge * left >> 24 for left in fit["unexplained"]]
+        return [self.ridge] * self.p
 
     def intercepts_step(self, fit, residuals, information):
         scale, columns = self.config["theta_scale"], turned(self.cells)
@@ -2028,16 +2098,24 @@ class Descent:
         values = [value << 8 for value in total]
         whole = max(1, values[-3] + (middles << 8))
         kept = min(whole, max(1, values[-2] + (middles << 8)))
-        ridge = self.ridge if self.basis["ridge"] == "auto" else self.ridge * kept // whole
-        steepest = (5 * fit["curvature"] * whole >> 18) + ridge + 1
+        penalties = [
+            own if self.basis["ridge"] == "auto" else own * kept // whole for own in self.penalties(fit)
+        ]
+        axes = [*chunks(fit.get("axes", []), p)]
+        weights = column_weights(fit["unexplained"], len(axes))[1] if axes else [ONE] * p
+        ridges = [own * weight**2 >> 32 for own, weight in zip(penalties, weights, strict=True)]
+        steepest = (5 * fit["curvature"] * whole >> 18) + max(ridges) + 1
         high = isqrt(steepest << 16)
         ratio = min(400 * ONE, max(4 * ONE, 10 * fit["curvature"] ** 2 >> 16))
         common = [f"0.{tenths}" for tenths in range(3, 8)]
         if any(column["flag"] and column["centre"] not in common for column in self.basis["columns"]):
             ratio = max(ratio, 144 * ONE)
-        low = min(high, isqrt(max(98304 * ridge, (steepest << 32) // ratio)))
-        pairs, below = zip(values[:p], fit["theta"], strict=False), (high + low) ** 2
-        pulls = [4 * ONE * ((gradient << scale) - ridge * now) // below for gradient, now in pairs]
+        low = min(high, isqrt(max(98304 * min(ridges), (steepest << 32) // ratio)))
+        held = [a * b * c >> 16 for a, b, c in zip(penalties, weights, fit["theta"], strict=False)]
+        held, below = reduce(contracted, axes, held), (high + low) ** 2
+        slope = [(gradient << scale) - own for gradient, own in zip(values, held, strict=False)]
+        pulls = reduce(contracted, axes[::-1], [4 * ONE * value // below for value in slope])
+        pulls = [value * weight >> 16 for value, weight in zip(pulls, weights, strict=True)]
         information = [max(0, value) for value in values[p + c : -3]] if c > 1 else [whole]
         pulls += self.intercepts_step(fit, values[p : p + c], information)
         triples = zip(fit["theta"], fit["move"], pulls, strict=True)
@@ -2046,6 +2124,9 @@ class Descent:
         if fit["steps"] >= planned // 2:
             later = [*map(sum, zip(fit["later"], theta, strict=True))]
             fit = fit | {"later": later, "counted": min(LARGEST, fit["counted"] + kept)}
+            if self.config["rules"] >= 8:
+                pairs = zip(fit.get("slope", [0] * p), slope, strict=True)
+                fit["slope"] = [within(so_far + (value >> scale), LARGEST) for so_far, value in pairs]
         fit = fit | {
             "stage": "step",
             "steps": fit["steps"] + 1,
@@ -2053,20 +2134,27 @@ class Descent:
             "theta": theta,
             "move": [new - old for new, old in zip(theta, fit["theta"], strict=True)],
         }
-        return (self.base["hash"], None, fit) if fit["steps"] < planned else self.finished(fit, total[-1])
+        return (
+            (self.base["hash"], None, fit) if fit["steps"] < planned else self.finished(fit, total[-1], whole)
+        )
 
-    def finished(self, fit, events):
+    def finished(self, fit, events, whole):
         averaged, cases = (fit["steps"] + 1) // 2, min(LARGEST, sum(fit["cases"]))
         theta = [value // averaged for value in fit["later"]]
+        groups, slope = [column["group"] for column in self.basis["columns"]], fit.get("slope", [])
+        pairs = [*zip(groups, self.penalties(fit), strict=True)]
+        by_group = ([own for group, own in pairs if group == k] for k in range(1 + max(groups)))
         told = {
-            "ridge": [self.ridge] * (1 + max(column["group"] for column in self.basis["columns"])),
+            "ridge": [median_low(own or [self.ridge]) for own in by_group],
             "step": 0,
-            "converged": True,
+            "converged": 4 * dot(slope, slope) <= self.p * averaged**2 * whole * fit["design_effect"],
             "cases": cases,
             "events": min(cases, max(0, events)),
             "design_effect": fit["design_effect"],
             "information": max(1, fit["counted"] // averaged),
         }
+        told |= {"limit": fit["limit"]} if fit.get("limit", 0) > self.basis["limit"] else {}
+        fit = {key: value for key, value in fit.items() if key not in ("slope", "unexplained", "axes")}
         model = model_hash(self.config, len(fit["members"]), theta, self.base["precision"])
         return model, told, fit | {"stage": "done", "theta": [], "move": [], "later": []}
 
@@ -2087,7 +2175,7 @@ def descent_sum(turn, descent, evidence, manifest, openings, blobs, home):
     model, fit, state = descent.advance(opened["total"], cases, votes, commitments)
     found = {"batch": turn["batch"], "roster": [*cases], **after_sum(descent.base, cases.values())}
     for key, value in state.items():
-        same(f"the {key} of the descent in {at}", value, manifest["sums"]["descent"][key])
+        same(f"the {key} of the descent in {at}", value, manifest["sums"]["descent"].get(key))
     same(f"what {at} remembers of its sums", found | {"descent": state}, manifest["sums"])
     judged = []
     for i in sorted({*cases} - turn["faulted"]):

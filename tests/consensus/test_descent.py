@@ -11,7 +11,7 @@ from support.histories.sum_walk import of_risks
 from support.risk.risk_sites import cohorts, sites
 
 from ledgerfed.consensus.newton import agreement
-from ledgerfed.consensus.newton.descent import DESCENT, MOST_CURVATURE, standing
+from ledgerfed.consensus.newton.descent import DESCENT, MOST_CURVATURE, asks_about_columns, standing
 from ledgerfed.consensus.newton.gradient_steps import MOST_CASES, Allowance, ridge_of, weight_within
 from ledgerfed.consensus.secagg import Terms
 from ledgerfed.consensus.secagg.terms import MAX_RADIUS
@@ -40,11 +40,12 @@ INTERCEPTS = {
 }
 
 
-def configured(features=3, steps=4, scale=30, **changes):
+def configured(features=3, steps=4, scale=30, rules=7, **changes):
     columns = tuple(replace(CONFIG.risk.columns[0], feature=f"x{k}") for k in range(features))
     basis = replace(CONFIG.risk, columns=columns, **changes)
     privacy = replace(CONFIG.privacy, steps=steps)
-    return replace(CONFIG, basis=basis.to_bytes(), width=basis.width, privacy=privacy, theta_scale=scale)
+    changed = {"privacy": privacy, "theta_scale": scale, "rules": rules}
+    return replace(CONFIG, basis=basis.to_bytes(), width=basis.width, **changed)
 
 
 def first_sum(config):
@@ -81,12 +82,16 @@ def assert_any_fit_ends_alike_in_both_verifiers(config, random):
             Stage.DIRECTIONS: [(1, 20 * ONE, MOST_CURVATURE), (ONE, MAX_DESIGN_EFFECT)],
             Stage.TEST: [(agreement.LOWEST, -12, -5, 0, 9, 16, agreement.HIGHEST)],
             Stage.STEP: [],
+            Stage.SKETCH: [],
         }
+        if asks_about_columns(before):
+            choices[Stage.DIRECTIONS] += [(config.risk.limit, config.risk.limit and 64), (0, 1)]
         votes = {i: tuple(map(random.choice, choices[descent.stage])) for i in roster}
         if styles is None or random.random() < 0.3:
             styles = [random.choice((-1, 0, 1, "any", "one")) for _ in range(6)]
         updates = []
         for i in roster:
+            other.check_declared(i, sizes[i], votes[i])
             blocks = Terms(b"", DESCENT.own_blocks(before, i, votes[i]), 4).blocks
             assert [(block.size, block.radius) for block in blocks] == other.blocks(sizes[i])
             if claim := DESCENT.nearness(before, i, votes[i]):
@@ -111,14 +116,16 @@ def assert_any_fit_ends_alike_in_both_verifiers(config, random):
 def test_extreme_totals_votes_and_sizes_give_provable_bounds_and_a_model(intercepts, ridge):
     random = Random(f"{intercepts} {ridge}")
     for steps, scale in ((1, 30), (3, 0), (8, 30), (32, FINEST_SCALE)):
-        config = configured(random.choice((1, 3)), steps, scale, ridge=ridge, **INTERCEPTS[intercepts])
-        assert_any_fit_ends_alike_in_both_verifiers(config, random)
+        for rules in (7, 8):
+            changes = {"ridge": ridge, "limit": random.choice((0, 4)), **INTERCEPTS[intercepts]}
+            config = configured(random.choice((1, 3, 9)), steps, scale, rules, **changes)
+            assert_any_fit_ends_alike_in_both_verifiers(config, random)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("intervals", [1, 64])
 def test_the_widest_model_is_fitted_from_extreme_totals(intervals):
-    config = configured(1024 - intervals, steps=2, horizon="64", intervals=intervals)
+    config = configured(1024 - intervals, steps=2, rules=8, horizon="64", intervals=intervals)
     assert_any_fit_ends_alike_in_both_verifiers(config, Random(intervals))
 
 

@@ -1,4 +1,7 @@
-"""A released check of a risk model's units."""
+"""A released check of a risk model's units.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -39,7 +39,9 @@ MOST: Final = WHOLE << 12
 FEWEST_COMBINATIONS: Final = 8
 MOST_COMBINATIONS: Final = 96
 MOST_NUMBERS: Final = 1 << 14
-PASSES: Final = 8
+PASSES: Final = 12
+QUIET: Final = 8
+"""Below 1 / QUIET, a column's own small variance does not count as explained: it would lose its penalty."""
 
 
 def combinations(basis: RiskBasis, descent: Descent) -> int:
@@ -99,7 +101,7 @@ def whitened(
     sample = (exact(total).reshape(features, count) << SCALE - BITS + 16) // max(
         1, isqrt((count * cases << 32) // usual)
     )
-    variance = np.clip((sample * sample).sum(1) * WHOLE >> 2 * SCALE, 1, WHOLE)
+    variance = np.clip(QUIET * (sample * sample).sum(1) * WHOLE >> 2 * SCALE, 1, WHOLE)
     is_flag = np.array([column.flag for column in basis.columns])
     least = min(MOST, max(LEAST, ridge * odds // ONE))
     unexplained = exact([max(WHOLE, least)] * features)
