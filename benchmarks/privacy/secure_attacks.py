@@ -183,7 +183,7 @@ class AdaptivePoisoner:
             own,
             values=(*own.values[:-2], START, sign * HALF_WEIGHT),
             cases=4 * own.cases,
-            votes=(curvature, own.votes[1]),
+            votes=(curvature, *own.votes[1:]),
         )
 
     def _pull(self, basis: RiskBasis, descent: Descent, theta: Floats, own: Floats) -> Floats:

@@ -30,7 +30,7 @@ from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 second = second_verifier()
-CONFIG = of_risks(SecureSum(batches=1, rows=1, min_cases=1, steps=4))
+CONFIG = replace(of_risks(SecureSum(batches=1, rows=1, min_cases=1, steps=4)), rules=7)
 LEAST = CONFIG.min_updates
 INTERCEPTS = {
     "one": {},

@@ -21,8 +21,6 @@ from dataclasses import dataclass
 from math import isqrt
 from typing import Final
 
-import numpy as np
-
 from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, diagonal_matrix, exact, root
 from ledgerfed.protocol.descent import Descent
 from ledgerfed.protocol.entry import Block
@@ -98,22 +96,21 @@ def whitened(
     features = len(basis.columns)
     count = len(total) // features
     odds = _odds(count, features)
-    sample = (exact(total).reshape(features, count) << SCALE - BITS + 16) // max(
-        1, isqrt((count * cases << 32) // usual)
-    )
-    variance = np.clip(QUIET * (sample * sample).sum(1) * WHOLE >> 2 * SCALE, 1, WHOLE)
-    is_flag = np.array([column.flag for column in basis.columns])
+    unit = max(1, isqrt((count * cases << 32) // usual))
+    sample = (exact(total).reshape(features, count) << SCALE - BITS + 16) // unit
+    variance = _within(QUIET * (sample * sample).sum(1) * WHOLE >> 2 * SCALE, 1, WHOLE)
+    measured = [j for j, column in enumerate(basis.columns) if not column.flag]
     least = min(MOST, max(LEAST, ridge * odds // ONE))
     unexplained = exact([max(WHOLE, least)] * features)
     for _ in range(PASSES):
         leverage = _leverages(sample * _weights(unexplained, odds)[:, None] // ONE)
         left = unexplained * leverage * ONE * WHOLE // ((UNIT - leverage) * odds * variance)
-        unexplained = np.where(is_flag, unexplained, np.clip(left, least, MOST))
+        unexplained[measured] = _within(left, least, MOST)[measured]
     rest, axes = (sample * _weights(unexplained, odds)[:, None] // ONE).T, []
     for k in range(count):
         axes.append(rest[k] >> SCALE - BITS)
         rest[k + 1 :] = _contracted(rest[k + 1 :], axes[-1])
-    return tuple(unexplained.tolist()), tuple(np.concatenate(axes).tolist())
+    return tuple(unexplained.tolist()), tuple(exact(axes).ravel().tolist())
 
 
 def _odds(count: int, features: int) -> int:
@@ -125,11 +122,15 @@ def _weights(unexplained: Exact, odds: int) -> Exact:
     return exact([isqrt(odds * ONE * WHOLE // left) for left in unexplained])
 
 
+def _within(values: Exact, least: int, most: int) -> Exact:
+    return exact([min(most, max(least, value)) for value in values])
+
+
 def _leverages(rows: Exact) -> Exact:
     """Return z'(I + Z'Z)^-1 z for each row z of Z [p, k]; it is below one."""
     products = (rows.T @ rows >> SCALE) + diagonal_matrix([UNIT] * rows.shape[1])
     solved = root(products).solve(rows.T)
-    return exact(np.minimum((solved * solved).sum(0) >> SCALE, UNIT - (UNIT >> 10)))
+    return _within((solved * solved).sum(0) >> SCALE, 0, UNIT - (UNIT >> 10))
 
 
 def _contracted(vectors: Exact, axis: Exact) -> Exact:

@@ -14,8 +14,10 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import without_unset
+from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import RISK
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
@@ -27,19 +29,22 @@ from ledgerfed.tasks.risk.sum_defaults import SPARE, with_risk_sums
 class RiskDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it.
 
-    Without a `fit`, secure sums take one pass, as an inviter of an earlier release means it. A founder's file
-    without one is `settled` before it is used.
+    Without a `fit`, secure sums take one pass, and without `rules` they are rules 7, as an inviter or a
+    proposal of an earlier release means it. A founder's file is `settled` before it is used.
     """
 
     CONSTANTS: ClassVar = {"task": RISK}
     target: str
     basis: RiskBasis | None = None
     fit: str | None = None
+    rules: int | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
         if self.fit not in (None, DESCENT, ONE_PASS):
             raise InvalidValueError(f'fit is "{DESCENT}" or "{ONE_PASS}", got {self.fit!r:.80}')
+        if self.rules is not None:
+            require_range("rules", RULES.require(self.rules, "the settings"), RULES_8.version, RULES.version)
 
     @property
     def by_descent(self) -> bool:
@@ -50,19 +55,19 @@ class RiskDecisions(Settings):
         )
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON object; earlier releases refuse the key `fit`, so only a descent has it."""
-        return without_unset(
-            Settings.document(self) | {"fit": DESCENT if self.by_descent else None}, ("fit",)
-        )
+        """Return the JSON object; earlier releases refuse `fit` and `rules`, so these may be missing."""
+        fit = DESCENT if self.by_descent else None
+        return without_unset(Settings.document(self) | {"fit": fit}, ("fit", "rules"))
 
     def settled(self, founded: FederationConfig | None) -> Self:
-        """Return a founder's decisions with a `fit`: by default that of its federation, or else DESCENT."""
+        """Return a founder's decisions with the `fit` and `rules` of its federation, or else the newest."""
         by_descent = founded is None or founded.has_descent
-        return replace(self, fit=self.fit or (DESCENT if by_descent else ONE_PASS))
+        fit = self.fit or (None if self.privacy is None else DESCENT if by_descent else ONE_PASS)
+        return replace(self, fit=fit, rules=RULES_8.version if founded is None else _named_rules(founded))
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
         fit = DESCENT if config.has_descent else None
-        return replace(Settings.in_force(self, config, members), fit=fit)
+        return replace(Settings.in_force(self, config, members), fit=fit, rules=_named_rules(config))
 
     def require_basis(self) -> RiskBasis:
         """Return the basis; ConfigurationError: there is none yet."""
@@ -74,6 +79,7 @@ class RiskDecisions(Settings):
         """Return the configuration for `members` founding members on a chain with this block time."""
         basis, wanted = self.require_basis(), self.privacy
         config = self.applied(risk_configuration(self.name, basis, members), block_seconds)
+        config = replace(config, rules=self.rules or RULES_7.version)
         if wanted is None:
             return config
         usual = risk_privacy(basis, wanted.cases or 1, wanted.patients, wanted.batches)
@@ -105,6 +111,10 @@ class RiskDecisions(Settings):
             return replace(self, privacy=wanted)
         batches = risk_privacy(self.require_basis(), cases, patients, wanted.batches, expected).batches
         return replace(self, privacy=replace(wanted, batches=batches))
+
+
+def _named_rules(config: FederationConfig) -> int | None:
+    return config.rules if config.least_rules > RULES_7.version else None
 
 
 keep_positions(RiskDecisions)

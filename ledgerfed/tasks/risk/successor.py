@@ -49,7 +49,7 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
     fit = request.options.get("fit", _fit(earlier))
     founder = replace(
         asked,
-        decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=fit),
+        decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=fit, rules=None),
         modalities=modalities | added,
         plan=_plan(basis, request.options),
     )

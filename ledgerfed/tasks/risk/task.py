@@ -54,7 +54,7 @@ class RiskPrediction(Task):
         return Chosen(decisions=decisions, source=outcomes_source(file.table(decisions.target)), plan=plan)
 
     def known_keys(self) -> tuple[str, ...]:
-        return (*field_names(RiskDecisions), *field_names(RiskPlan))
+        return tuple(key for key in (*field_names(RiskDecisions), *field_names(RiskPlan)) if key != "rules")
 
     def lines(self, founder: Founder, size: int | None) -> Lines:
         del size
@@ -165,11 +165,8 @@ class RiskPrediction(Task):
 
 
 def _settled(home: Path, founder: Founder) -> RiskDecisions:
-    decisions = decisions_of(founder)
-    if decisions.privacy is None:
-        return decisions
     file = founded(home)
-    return decisions.settled(None if file is None else file.config)
+    return decisions_of(founder).settled(None if file is None else file.config)
 
 
 def refuse_family(site: Site) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from ledgerfed.consensus.newton import agreement
-from ledgerfed.consensus.newton.descent import standing
+from ledgerfed.consensus.newton.descent import asks_about_columns, standing
 from ledgerfed.consensus.scheme import sum_rules
 from ledgerfed.consensus.secagg import deal, open_sum, prove_near
 from ledgerfed.consensus.secure.entries import own_terms
@@ -66,7 +66,8 @@ class ProvedWalk(SumWalk):
         descent = standing(self.before)
         if descent.stage is Stage.TEST:
             return (level_of(descent, self.directions[node][0]),)
-        return (ONE + node, ONE) if descent.stage is Stage.DIRECTIONS else ()
+        of_columns = (self.before.config.risk.limit, 0) if asks_about_columns(self.before) else ()
+        return (ONE + node, ONE, *of_columns) if descent.stage is Stage.DIRECTIONS else ()
 
     def proof(self, node: int, votes: tuple[int, ...]) -> bytes:
         """Return the proof of the level in these votes."""
