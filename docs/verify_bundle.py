@@ -2075,7 +2075,7 @@ class Descent:
 
     def penalties(self, fit):
         if self.basis["ridge"] == "auto" and "unexplained" in fit:
-            return [self.ridge * left >> 24 for left in fit["unexplained"]]
+            return [self.ridge * max(u, min(1 << 24, u + (u * u >> 21))) >> 24 for u in fit["unexplained"]]
         return [self.ridge] * self.p
 
     def intercepts_step(self, fit, residuals, information):

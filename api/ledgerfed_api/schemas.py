@@ -372,6 +372,7 @@ class FitProgress(Schema):
     planned: int
     rejected: list[int] = Field(description="Left out of this fit by the test; a statistical finding")
     opposed: list[int] = Field(description="They failed the test, and stay since a sum needs them")
+    is_whitened: bool = Field(False, description="Whether the fit opens a sketch of its correlated columns")
 
 
 class ProvenFault(Schema):

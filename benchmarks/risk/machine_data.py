@@ -115,7 +115,7 @@ def gas(folder: Path, seed: int) -> MachineSet:
     Each has 150 measurements at most, of 128 columns. The test is 480 of periods 8 and 9, dealt at random.
     """
     rng = np.random.default_rng(seed)
-    periods = {k: _gas_batch(folder / f"gas/batch{k}.dat") for k in (1, 2, 3, 4, 5, 6, 8, 9)}
+    periods = {k: gas_batch(folder / f"gas/batch{k}.dat") for k in (1, 2, 3, 4, 5, 6, 8, 9)}
     early = [periods[k].sample(frac=1, random_state=rng)[:150].assign(member=k) for k in range(1, 7)]
     late = pd.concat([periods[8], periods[9]]).sample(480, random_state=rng)
     rows = pd.concat([*early, late.assign(member=np.arange(len(late)) % 6 + 1)], ignore_index=True)
@@ -201,7 +201,7 @@ def _by_group(cases: pd.DataFrame, rng: np.random.Generator) -> tuple[pd.DataFra
     return cases[~cases.group.isin(held)], cases[cases.group.isin(held)]
 
 
-def _gas_batch(path: Path) -> pd.DataFrame:
+def gas_batch(path: Path) -> pd.DataFrame:
     """Return a file's rows; each of 16 sensors has two features of its steady state and six of transients."""
     lines = [line.split() for line in path.read_text().splitlines()]
     names = [f"s{s}_{'steady' if k < 2 else 'transient'}{k}" for s in range(1, 17) for k in range(8)]

@@ -46,6 +46,8 @@ RESIDUAL: Final = 3
 GROWTH: Final = 3 * ONE // 2
 """A member's information is at most so many times what the last sum predicts."""
 RIDGE: Final = 3 * ONE // 10
+BEND: Final = 8
+"""An unexplained variance u counts as u + BEND u², up to 1: from 0.3 on, a column keeps its whole penalty."""
 HEADROOM: Final = 5 * ONE // 4
 FLATTEST: Final = 3 * ONE // 2
 LEAST_CONDITION: Final = 4 * ONE
@@ -162,7 +164,8 @@ def weight_within(basis: RiskBasis, weight: int) -> int:
 def penalties_of(basis: RiskBasis, descent: Descent) -> Exact:
     """Return each feature's penalty in a fit, Q16."""
     if basis.ridge == AUTO and descent.unexplained:
-        return exact(ridge_of(basis) * exact(descent.unexplained) // WHOLE)
+        shares = (max(left, min(WHOLE, left + BEND * left**2 // WHOLE)) for left in descent.unexplained)
+        return exact([ridge_of(basis) * share // WHOLE for share in shares])
     return exact([ridge_of(basis)] * len(basis.columns))
 
 

@@ -1,8 +1,8 @@
 """A member's side of the whitening of a descent; `consensus.newton.whitening` is the exact side.
 
 Rules:
-- a member asks for it if two variables are nearly the same, or a few directions hold nearly all variance.
-  Counts of values do not count: those of one device always agree;
+- a member asks for it if a few directions hold nearly all variance, or if some variables are nearly the same.
+  A copy has no difference to find, and the counts of one device's values always agree; neither counts;
 - its sketch has no outcome in it, and new random combinations and noise in each sum.
 
 Internal: it may change in any release.
@@ -19,8 +19,9 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
 
-ALIKE: Final = 0.97
-"""Two variables are nearly the same if their correlation is above this by two standard errors."""
+ALIKE: Final = (0.99, 0.95)
+"""The correlations with one other variable, or with two, that must be exceeded by two standard errors."""
+COPY: Final = 0.9999
 TAIL: Final = 0.15
 LEADING: Final = 16
 """The variance is concentrated if LEADING directions, and a quarter of all at most, leave less than TAIL."""
@@ -40,7 +41,7 @@ def is_correlated(X: Floats, basis: RiskBasis) -> bool:
 
 
 def _has_twins(X: Floats, basis: RiskBasis) -> bool:
-    """Return whether one statistic of two variables is nearly the same; most cases must have both."""
+    """Return whether one statistic is nearly the same in several variables that most cases have."""
     is_measured = [
         c.shape is Shape.LINEAR and not c.flag and not c.feature.endswith(".count") for c in basis.columns
     ]
@@ -48,8 +49,9 @@ def _has_twins(X: Floats, basis: RiskBasis) -> bool:
     if chosen.sum() < 2:
         return False
     group = np.array([column.group for column in basis.columns])[chosen]
-    correlation = np.abs(np.triu(np.corrcoef(X[:, chosen].T), 1)) * (group[:, None] == group)
-    return bool(correlation.max() > np.tanh(np.arctanh(ALIKE) + 2 / np.sqrt(len(X) - 3)))
+    correlation = np.abs(np.corrcoef(X[:, chosen].T)) * (group[:, None] == group)
+    nearest = -np.sort(np.where(correlation < COPY, -correlation, 0))[:, : len(ALIKE)]
+    return bool((nearest > np.tanh(np.arctanh(ALIKE) + 2 / np.sqrt(len(X) - 3))).any())
 
 
 def sketch_of(X: Floats, count: int, size: float, rng: np.random.Generator) -> Floats:
