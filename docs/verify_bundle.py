@@ -1924,20 +1924,20 @@ def contracted(vector, axis):
 
 def column_weights(unexplained, k):
     """Return the odds of a column's leverage among k combinations, and the columns' weights."""
-    odds = min(2 * ONE, k * ONE // max(1, 2 * len(unexplained) - k))
-    return odds, [isqrt((odds << 40) // left) for left in unexplained]
+    odds = min(2 * ONE, k * ONE // max(1, 2 * sum(map(bool, unexplained)) - k))
+    return odds, [isqrt((odds << 40) // left) if left else ONE for left in unexplained]
 
 
-def whitening(sample, flags, ridge):
+def whitening(sample, ridge):
     """Return `unexplained` and `axes` for a sample [p][k]."""
 
     def weighted():
         weights = column_weights(left, len(sample[0]))[1]
         return [[value * weight >> 16 for value in row] for row, weight in zip(sample, weights, strict=True)]
 
-    odds = column_weights([1] * len(sample), len(sample[0]))[0]
+    odds = column_weights([*map(any, sample)], len(sample[0]))[0]
     least = min(1 << 36, max(1 << 12, ridge * odds >> 16))
-    left = [max(1 << 24, least)] * len(sample)
+    left = [any(row) * max(1 << 24, least) for row in sample]
     for _ in range(12):
         columns = turned(weighted())
         matrix = [[(dot(a, b) >> 40) + UNIT * (a is b) for b in columns] for a in columns]
@@ -1945,7 +1945,7 @@ def whitening(sample, flags, ridge):
             h = min(dot(solved, solved) >> 40, UNIT - (1 << 30))
             variance = min(1 << 24, max(1, dot(sample[j], sample[j]) >> 53))
             found = (left[j] * h << 40) // ((UNIT - h) * odds * variance)
-            left[j] = left[j] if flags[j] else min(1 << 36, max(least, found))
+            left[j] = left[j] and min(1 << 36, max(least, found))
     rest, axes = turned(weighted()), []
     while rest:
         axis = [value >> 30 for value in rest[0]]
@@ -2071,11 +2071,12 @@ class Descent:
         unit = max(1, isqrt((k * counts << 32) // fit["usual"]))
         sample = [[(value << 46) // unit for value in row] for row in chunks(total, k)]
         ridge = 0 if self.basis["ridge"] == "auto" else (self.ridge << 40) // (counts * fit["weight"])
-        return whitening(sample, [column["flag"] for column in self.basis["columns"]], ridge)
+        return whitening(sample, ridge)
 
     def penalties(self, fit):
         if self.basis["ridge"] == "auto" and "unexplained" in fit:
-            return [self.ridge * max(u, min(1 << 24, u + (u * u >> 21))) >> 24 for u in fit["unexplained"]]
+            shares = (max(u, min(1 << 24, u + (u * u >> 21))) or 1 << 24 for u in fit["unexplained"])
+            return [self.ridge * share >> 24 for share in shares]
         return [self.ridge] * self.p
 
     def intercepts_step(self, fit, residuals, information):

@@ -27,6 +27,7 @@ import numpy as np
 import pandas as pd
 
 from benchmarks.privacy import secure_leaks_risk as risk
+from benchmarks.privacy.secure_leaks import STAYS
 from benchmarks.privacy.secure_leaks_descent import Patients, Reader
 from benchmarks.privacy.secure_leaks_fits import LEARNING_SEEDS, Figures, Scores, Trial, at_own_outcome, line
 from benchmarks.privacy.secure_leaks_runs import Fits, Sum
@@ -39,10 +40,10 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.tasks.risk.model.founding import Survey
-from ledgerfed.tasks.risk.model.sketch import NOISE, in_whitened
+from ledgerfed.tasks.risk.model.sketch import NOISE, factors_of, in_whitened, sketched_columns
 
-SHRINKAGES = (1, 100)
-"""The reader adds so many times the sketch's noise to the covariance that it knows."""
+SHADOWS = 24
+"""So many members are made up of known cases, to learn what a sketch is without the tested case."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,15 +68,14 @@ class Reading:
         return in_whitened(identity, Whitening.of(self.fits.basis, self.fits.sums[-1].descent))
 
     def scores(self) -> Scores:
-        """Return the sum of all log ratios as the plain test, and its parts for a blend."""
+        """Return the gradients' log ratio as the plain test, and all others for a blend."""
         sums = self.fits.sums
         sketches = [one for one in sums if one.descent.stage is Stage.SKETCH]
         gradients = self._of_gradients(sums[2:] if sketches else sums, self.whitening)
         if not sketches:
             return self.trial.scores(self.trial.ours, gradients)
         first = self._of_gradients(sums[:1], np.eye(len(self.whitening)))[:, 0]
-        seen = [self._of_sketch(sketches[0], times) for times in SHRINKAGES]
-        tests = np.column_stack([gradients[:, 0] + seen[0], gradients, first, *seen])
+        tests = np.column_stack([gradients, first, *self._of_sketch(sketches[0])])
         return self.trial.scores(self.trial.ours, tests)
 
     def _of_gradients(self, sums: Sequence[Sum], whitening: Floats) -> Floats:
@@ -89,20 +89,24 @@ class Reading:
         ]
         return at_own_outcome(reader.read(opened, np.ones((1, len(sums)), bool)).ratios, tested.y)
 
-    def _of_sketch(self, sketch: Sum, shrinkage: float) -> Floats:
-        """Return the log ratios of a sample with and without a case's own square in its second moments."""
-        trial = self.trial
-        reading, known, tested = (
-            sketch.batch.of(trial.others),
-            *(trial.features[r] for r in (trial.known, self.rows)),
-        )
-        moments = known.T @ known / len(known) + shrinkage * NOISE**2 * np.eye(known.shape[1])
-        white = tested @ np.linalg.inv(moments)
-        sample = np.ldexp(np.array(reading.total, float), -BITS).reshape(len(moments), -1)
-        length = np.sum(white * tested, 1)
+    def _of_sketch(self, sketch: Sum) -> Iterator[Floats]:
+        """Yield tests of whether a case's own square is in the second moments that were drawn from."""
+        trial, basis = self.trial, self.fits.basis
+        known, reading = trial.features[trial.known], sketch.batch.of(trial.others)
+        sample = np.ldexp(np.array(reading.total, float), -BITS).reshape(known.shape[1], -1)
+        moments = np.zeros((len(sample), len(sample)))
+        for rows in np.split(known[: SHADOWS * STAYS], SHADOWS):
+            if (chosen := sketched_columns(rows, basis)).any():
+                loadings, own = factors_of(rows[:, chosen], sample.shape[1])
+                moments[np.ix_(chosen, chosen)] += (loadings @ loadings.T + np.diag(own)) / SHADOWS
+        used = sample.any(1) & (np.diag(moments) > 0)
+        moments, tested = moments[np.ix_(used, used)], trial.features[self.rows][:, used]
+        white = tested @ np.linalg.inv(moments + NOISE**2 * np.eye(len(moments)))
+        length = np.sum(white @ moments * white, 1)
         leverage = length / reading.cases
-        squares = np.sum((white @ sample) ** 2, 1) / (length * reading.members)
-        return (squares * leverage / (1 + leverage) - sample.shape[1] * np.log1p(leverage)) / 2
+        squares = np.sum((white @ sample[used]) ** 2, 1) / (length * reading.members)
+        yield (squares * leverage / (1 + leverage) - sample.shape[1] * np.log1p(leverage)) / 2
+        yield (squares - squares.mean()) / squares.std()
 
 
 def figures(trial: Trial) -> Figures:
@@ -119,7 +123,7 @@ def gas(folder: Path) -> Survey:
     rows = pd.concat(map(gas_batch, sorted(folder.glob("gas/batch*.dat"))))
     rows = rows.sample(frac=1, random_state=0, ignore_index=True).rename_axis("unique_id")
     outcomes = (rows.pop("gas") == 1).astype(int).rename("y").reset_index()
-    return risk.surveyed(outcomes, {"sensors": rows.reset_index()})
+    return risk.surveyed(outcomes, {"sensors": rows.copy().reset_index()})
 
 
 def icu_with_twins(folder: Path) -> Survey:

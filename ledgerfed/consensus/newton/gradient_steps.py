@@ -165,7 +165,7 @@ def penalties_of(basis: RiskBasis, descent: Descent) -> Exact:
     """Return each feature's penalty in a fit, Q16."""
     if basis.ridge == AUTO and descent.unexplained:
         shares = (max(left, min(WHOLE, left + BEND * left**2 // WHOLE)) for left in descent.unexplained)
-        return exact([ridge_of(basis) * share // WHOLE for share in shares])
+        return exact([ridge_of(basis) * (share or WHOLE) // WHOLE for share in shares])
     return exact([ridge_of(basis)] * len(basis.columns))
 
 

@@ -1,11 +1,11 @@
 """The coordinates in which a descent can fit correlated columns, from an opened sketch of the columns.
 
-A *sketch* has k random combinations of the members' rows, and no outcome: the members' sum of X'G, for secret
-standard normal G. Its columns are a sample from the columns' second moments (Halko, Martinsson and Tropp
-2011). Rules:
+A *sketch* is the members' sum of k random draws from their columns' second moments, and has no outcome
+(Halko, Martinsson and Tropp 2011; `risk.model.sketch`). Rules:
+- a column whose numbers are all zero is left as it is, and has 0 as its `unexplained` variance;
 - k grows with the root of the independent cases, so that one case shows little more than in the gradients;
-- each column is weighted until the sketch spends as much on it as on any other (Lewis weights). That gives
-  its `unexplained` variance: what the other columns leave of it. A flag keeps its weight;
+- each other column is weighted until the sketch spends as much on it as on any other (Lewis weights). That
+  gives its `unexplained` variance: what the other columns leave of it;
 - the whitening W is the weights, times one contraction along each of k `axes` (Potter's square root), so that
   W W' is the inverse of the sketch's second moments plus the inverse squared weights;
 - nothing here raises, whatever the bounded sketches were. A false one makes the steps slower or the ridge
@@ -69,7 +69,7 @@ class Whitening:
         axes = exact(descent.axes).reshape(-1, features)
         if not descent.axes:
             return cls(exact([ONE] * features), axes)
-        return cls(_weights(exact(descent.unexplained), _odds(len(axes), features)), axes)
+        return cls(_weights(exact(descent.unexplained), _odds(len(axes), descent.unexplained)), axes)
 
     def times(self, whitened: Exact) -> Exact:
         """Return W times coefficients [p] of the whitened columns: those of the columns themselves."""
@@ -95,17 +95,17 @@ def whitened(
     """
     features = len(basis.columns)
     count = len(total) // features
-    odds = _odds(count, features)
     unit = max(1, isqrt((count * cases << 32) // usual))
     sample = (exact(total).reshape(features, count) << SCALE - BITS + 16) // unit
     variance = _within(QUIET * (sample * sample).sum(1) * WHOLE >> 2 * SCALE, 1, WHOLE)
-    measured = [j for j, column in enumerate(basis.columns) if not column.flag]
+    is_sketched = exact([int(any(row)) for row in sample])
+    odds = _odds(count, is_sketched.tolist())
     least = min(MOST, max(LEAST, ridge * odds // ONE))
-    unexplained = exact([max(WHOLE, least)] * features)
+    unexplained = is_sketched * max(WHOLE, least)
     for _ in range(PASSES):
         leverage = _leverages(sample * _weights(unexplained, odds)[:, None] // ONE)
         left = unexplained * leverage * ONE * WHOLE // ((UNIT - leverage) * odds * variance)
-        unexplained[measured] = _within(left, least, MOST)[measured]
+        unexplained = is_sketched * _within(left, least, MOST)
     rest, axes = (sample * _weights(unexplained, odds)[:, None] // ONE).T, []
     for k in range(count):
         axes.append(rest[k] >> SCALE - BITS)
@@ -113,13 +113,13 @@ def whitened(
     return tuple(unexplained.tolist()), tuple(exact(axes).ravel().tolist())
 
 
-def _odds(count: int, features: int) -> int:
+def _odds(count: int, unexplained: Sequence[int]) -> int:
     """Return h / (1 - h), Q16, for a column's leverage h: all sum to half of k, and none is above 2/3."""
-    return min(2 * ONE, count * ONE // max(1, 2 * features - count))
+    return min(2 * ONE, count * ONE // max(1, 2 * sum(map(bool, unexplained)) - count))
 
 
 def _weights(unexplained: Exact, odds: int) -> Exact:
-    return exact([isqrt(odds * ONE * WHOLE // left) for left in unexplained])
+    return exact([isqrt(odds * ONE * WHOLE // left) if left else ONE for left in unexplained])
 
 
 def _within(values: Exact, least: int, most: int) -> Exact:

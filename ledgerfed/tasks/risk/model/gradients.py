@@ -119,7 +119,7 @@ def sketch_numbers(cohort: Cohort, basis: RiskBasis, descent: Descent, cases: in
     """Return the numbers in the sum of sketches of a member that has declared so many cases."""
     rng = np.random.default_rng(int.from_bytes(seed))
     X, size = completed_alone(cohort.design, basis), descent.counts_as(cases) / descent.usual
-    sketch = sketch_of(X, combinations(basis, descent), size, rng)
+    sketch = np.sqrt(size) * sketch_of(X, basis, combinations(basis, descent), rng)
     return _within(np.ldexp(sketch.ravel(), SKETCH_BITS), sketch_block(basis, descent).radius)
 
 

@@ -3,7 +3,10 @@
 Rules:
 - a member asks for it if a few directions hold nearly all variance, or if some variables are nearly the same.
   A copy has no difference to find, and the counts of one device's values always agree; neither counts;
-- its sketch has no outcome in it, and new random combinations and noise in each sum.
+- it sketches all measured columns in the first case. Otherwise it sketches only those with a near twin, and
+  those that lie far from the centre;
+- it draws from a factor model of them, not from its rows: the directions with little variance would show a
+  single case, and the whitening needs only their size. No outcome is in it, and each sum has new draws.
 
 Internal: it may change in any release.
 """
@@ -14,7 +17,8 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.consensus.newton.whitening import BITS, Whitening
+from ledgerfed.consensus.newton.whitening import BITS, PASSES, Whitening
+from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
@@ -25,6 +29,8 @@ COPY: Final = 0.9999
 TAIL: Final = 0.15
 LEADING: Final = 16
 """The variance is concentrated if LEADING directions, and a quarter of all at most, leave less than TAIL."""
+FAR: Final = 2.0
+"""A column lies far from the centre if its root mean square is above this."""
 FEWEST_CASES: Final = 20
 NOISE: Final = 0.005
 """The noise of a sketch, in the columns' scales: it hides where a member's rows have no variance at all."""
@@ -32,32 +38,72 @@ NOISE: Final = 0.005
 
 def is_correlated(X: Floats, basis: RiskBasis) -> bool:
     """Return whether a descent on the columns [n, p] as they are would miss their small differences."""
-    cases, features = X.shape
-    if cases < FEWEST_CASES or features < 2:
+    if len(X) < FEWEST_CASES:
         return False
-    variances = np.linalg.eigvalsh(X @ X.T if cases < features else X.T @ X)
-    leading = max(1, min(LEADING, features // 4, cases // 8))
-    return bool(variances[:-leading].sum() < TAIL * variances.sum()) or _has_twins(X, basis)
+    is_linear = np.array([column.shape is Shape.LINEAR for column in basis.columns])
+    return _is_concentrated(X) or bool((_nearest(X, basis)[is_linear] > _clearly_alike(X)).any())
 
 
-def _has_twins(X: Floats, basis: RiskBasis) -> bool:
-    """Return whether one statistic is nearly the same in several variables that most cases have."""
-    is_measured = [
-        c.shape is Shape.LINEAR and not c.flag and not c.feature.endswith(".count") for c in basis.columns
-    ]
+def sketched_columns(X: Floats, basis: RiskBasis) -> Flags:
+    """Return which columns [p] go into a member's sketch."""
+    is_measured = np.array([not column.flag for column in basis.columns])
+    if len(X) < FEWEST_CASES:
+        return np.zeros_like(is_measured)
+    has_twin = _nearest(X, basis)[:, 0] > _clearly_alike(X).min()
+    is_needed = _is_concentrated(X) | has_twin | (np.mean(X**2, 0) > FAR**2)
+    return np.asarray(is_measured & is_needed)
+
+
+def factors_of(X: Floats, count: int) -> tuple[Floats, Floats]:
+    """Return the loadings [p, r] and the own variances [p] of rows [n, p], for a sketch of `count` draws.
+
+    The columns are weighted as in the whitening, so that a small group of them gets its factor too.
+    """
+    (cases, features), rank = X.shape, min(count // 2, len(X) // 3)
+    moments = X.T @ X / cases + NOISE**2 * np.eye(features)
+    if features <= rank:
+        return np.asarray(np.linalg.cholesky(moments), np.float64), np.zeros(features)
+    own = np.diag(moments)
+    for _ in range(PASSES):
+        unexplained = 1 / np.diag(np.linalg.inv(moments + np.diag(own))) - own
+        own = np.maximum(unexplained, NOISE**2) * (features - rank) / rank
+    variances, axes = np.linalg.eigh(moments / np.sqrt(np.outer(own, own)))
+    loadings = np.sqrt(own)[:, None] * axes[:, -rank:] * np.sqrt(np.maximum(variances[-rank:], 0))
+    return loadings, np.maximum(np.diag(moments) - np.sum(loadings**2, 1), 0) * cases / (cases - rank)
+
+
+def sketch_of(X: Floats, basis: RiskBasis, count: int, rng: np.random.Generator) -> Floats:
+    """Return `count` draws [p, count] from the factor model of the rows [n, p]."""
+    chosen, found = sketched_columns(X, basis), np.zeros((X.shape[1], count))
+    if chosen.any():
+        loadings, own = factors_of(X[:, chosen], count)
+        common, apart = (rng.standard_normal((size, count)) for size in loadings.shape[::-1])
+        found[chosen] = loadings @ common + np.sqrt(own)[:, None] * apart
+    return found
+
+
+def _is_concentrated(X: Floats) -> bool:
+    """Return whether few directions hold the variance; a column that lies far out counts as one."""
+    (cases, features), scaled = X.shape, X / np.sqrt(np.maximum(np.mean(X**2, 0), 1))
+    variances = np.linalg.eigvalsh(scaled @ scaled.T if cases < features else scaled.T @ scaled)
+    leading = min(LEADING, features // 4, cases // 8)
+    return bool(leading and variances[:-leading].sum() < TAIL * variances.sum())
+
+
+def _clearly_alike(X: Floats) -> Floats:
+    return np.asarray(np.tanh(np.arctanh(ALIKE) + 2 / np.sqrt(len(X) - 3)))
+
+
+def _nearest(X: Floats, basis: RiskBasis) -> Floats:
+    """Return each column's two highest correlations [p, 2] with that statistic of the other variables."""
+    is_measured = [not column.flag and not column.feature.endswith(".count") for column in basis.columns]
     chosen = np.array(is_measured) & ((np.median(X, 0) != X).mean(0) > 1 / 2)
-    if chosen.sum() < 2:
-        return False
-    group = np.array([column.group for column in basis.columns])[chosen]
-    correlation = np.abs(np.corrcoef(X[:, chosen].T)) * (group[:, None] == group)
-    nearest = -np.sort(np.where(correlation < COPY, -correlation, 0))[:, : len(ALIKE)]
-    return bool((nearest > np.tanh(np.arctanh(ALIKE) + 2 / np.sqrt(len(X) - 3))).any())
-
-
-def sketch_of(X: Floats, count: int, size: float, rng: np.random.Generator) -> Floats:
-    """Return `count` combinations [p, count] of the rows [n, p] of a member of `size` times the usual one."""
-    noise = NOISE * rng.standard_normal((X.shape[1], count))
-    return np.asarray((X.T @ rng.standard_normal((len(X), count)) / np.sqrt(len(X)) + noise) * np.sqrt(size))
+    found = np.zeros((len(chosen), len(ALIKE)))
+    if chosen.sum() > 1:
+        group = np.array([column.group for column in basis.columns])[chosen]
+        correlation = np.abs(np.corrcoef(X[:, chosen].T)) * (group[:, None] == group)
+        found[chosen] = -np.sort(np.where(correlation < COPY, -correlation, 0))[:, : len(ALIKE)]
+    return found
 
 
 def in_whitened(values: Floats, whitening: Whitening | None) -> Floats:
