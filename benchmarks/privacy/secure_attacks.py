@@ -167,6 +167,8 @@ class AdaptivePoisoner:
             return skewed(own, self.skew)
         if descent.stage is Stage.DIRECTIONS:
             return own if self.claims == "true" else self._declared(own)
+        if descent.stage is Stage.SKETCH:
+            return own
         basis = refined(self.honest.basis, start.before.sums.totals)
         gradient, residuals, _, whole, *_ = Allowance.of(descent, own.cases).blocks(basis)
         theta = np.ldexp(np.array(descent.theta, np.float64), -start.before.base.theta.scale)

@@ -123,3 +123,13 @@ def test_a_round_with_too_few_updates_aborts(tasks):
     silent = [RiskTask(None, tasks[0].basis)] * 5
     assert run_of([*tasks[:3], *silent[:4]]).play().model.contributors == 3
     assert isinstance(run_of([*tasks[:2], *silent]).play(), RoundAbortedError)
+
+
+@pytest.mark.parametrize(
+    ("rules", "limit", "reason"),
+    [(8, 16, Reason.ADMITTED), (7, 16, Reason.UNDECODABLE), (8, 4, Reason.UNDECODABLE)],
+)
+def test_a_wider_limit_needs_rules_8_and_becomes_the_models(tasks, rules, limit, reason):
+    outcome = run_of(tasks, rules, change=declaring(limit=limit)).play()
+    assert outcome.verdicts[0].reason is reason
+    assert outcome.fit.limit == (limit if reason is Reason.ADMITTED else None)

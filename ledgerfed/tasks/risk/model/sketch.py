@@ -32,6 +32,7 @@ LEADING: Final = 16
 FAR: Final = 2.0
 """A column lies far from the centre if its root mean square is above this."""
 FEWEST_CASES: Final = 20
+CASES_A_FACTOR: Final = 10
 NOISE: Final = 0.005
 """The noise of a sketch, in the columns' scales: it hides where a member's rows have no variance at all."""
 
@@ -57,9 +58,17 @@ def sketched_columns(X: Floats, basis: RiskBasis) -> Flags:
 def factors_of(X: Floats, count: int) -> tuple[Floats, Floats]:
     """Return the loadings [p, r] and the own variances [p] of rows [n, p], for a sketch of `count` draws.
 
-    The columns are weighted as in the whitening, so that a small group of them gets its factor too.
+    A row that lies further out than the median one is shortened to that, or it would get a factor of its own.
     """
-    (cases, features), rank = X.shape, min(count // 2, len(X) // 3)
+    rank = min(count // 2, len(X) // CASES_A_FACTOR)
+    loadings, own = _factors(X, rank)
+    lengths = np.sum(X @ np.linalg.inv(loadings @ loadings.T + np.diag(own + NOISE**2)) * X, 1) + NOISE**2
+    return _factors(X * np.sqrt(np.minimum(1, np.median(lengths) / lengths))[:, None], rank)
+
+
+def _factors(X: Floats, rank: int) -> tuple[Floats, Floats]:
+    """Return the factor model; the columns are weighted as in the whitening, so a small group counts too."""
+    cases, features = X.shape
     moments = X.T @ X / cases + NOISE**2 * np.eye(features)
     if features <= rank:
         return np.asarray(np.linalg.cholesky(moments), np.float64), np.zeros(features)
