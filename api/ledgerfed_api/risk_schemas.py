@@ -42,8 +42,8 @@ class WithheldTerm(Schema):
     feature: str
     coefficient: Real = Field(description="The model predicts with it; it is no estimate of an effect")
     reasons: list[str] = Field(
-        description="One or more of masked, cut, separation, collinear and constant; or `no interval` after "
-        "a fit by descent, which publishes no precision"
+        description="One or more of masked, cut, separation, collinear, constant and regime; or "
+        "`no interval` after a fit by descent, which publishes no precision"
     )
     per: Real | None = Field(None, description="As of an item; null unless the reason is `no interval`")
     odds_ratio: Real | None = Field(None, description="The same")

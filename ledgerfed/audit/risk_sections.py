@@ -126,16 +126,20 @@ def _meanings(basis: RiskBasis) -> dict[str, str]:
         found["deviation of"] = (
             "the distance from the usual value, up or down, whose odds ratio multiplies that of the feature"
         )
+    if basis.points:
+        found[f"at {basis.points[0].variable}"] = (
+            "an operating point; the odds ratio holds for the cases there"
+        )
     return found
 
 
 def _change(basis: RiskBasis, column: Column) -> str:
     """Return the change of a feature that its odds ratio is for; that of a logarithm is a factor."""
-    if column.flag:
+    if column.flag or column.shape is Shape.POINT:
         return "yes against no"
     scale, centre = float(column.scale), float(column.centre)
     is_factor = column.log_shift is not None or _statistic(basis, column) == "count"
     if is_factor:
         scale, centre = exp(min(scale, 700)), exp(min(centre, 700)) - float(column.log_shift or 0)
     by = f"× {scale:.3g}" if is_factor else f"+ {scale:g}"
-    return by if column.shape is Shape.LINEAR else f"{by.removeprefix('+ ')} further from {centre:.4g}"
+    return by if column.shape is not Shape.DEVIATION else f"{by.removeprefix('+ ')} further from {centre:.4g}"

@@ -186,6 +186,8 @@ def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
 
     Updates that are `hidden` need no least number of events.
     """
+    from ledgerfed.protocol.risk_basis import regime_in_words
+
     intercepts = "one for each member" if basis.site_intercepts else "shared"
     yield f"task         the risk of {outcome_in_words(basis)}; ridge {basis.ridge}; intercept {intercepts}"
     if not hidden:
@@ -195,6 +197,8 @@ def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
         )
     yield from modality_lines(basis.encodings)
     yield from history_lines(basis)
+    if basis.points:
+        yield f"regime       effects may depend on {regime_in_words(basis.points)}"
     yield f"units        of {len(basis.columns)} columns:"
     units = {
         "column": [f"{column.modality}: {column.label}" for column in basis.columns],
@@ -203,7 +207,8 @@ def basis_lines(basis: RiskBasis, *, hidden: bool = False) -> Iterator[str]:
         "log shift": [column.log_shift or "-" for column in basis.columns],
     }
     if basis.has_ranges:
-        units["range only"] = ["yes" if column.coarse else "no" for column in basis.columns]
+        ranges = {(column.modality, column.feature) for column in basis.columns if column.coarse}
+        units["range only"] = ["yes" if (c.modality, c.feature) in ranges else "no" for c in basis.columns]
     yield from (f"  {line}" for line in aligned(units))
     if basis.has_ranges:
         yield "  these are the founding ranges; `ledgerfed model --json` has the `units` that are in force"

@@ -253,6 +253,8 @@ class FederationConfig(Document):
         else:
             self._require_rule_for(self.training)
         _shape_of(self.basis, self.width, self.exchange)
+        if self.least_rules < RULES_8.version and self.risk is not None and self.risk.points:
+            raise InvalidValueError(f"a risk model with operating points names rules {RULES_8.version}")
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)
         for index in self.committee:
             require_range("an index of the committee", index, 0, self.capacity - 1)

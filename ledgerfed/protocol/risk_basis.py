@@ -9,6 +9,7 @@ Rules:
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import lru_cache
@@ -16,7 +17,7 @@ from itertools import pairwise
 from typing import Annotated, Any, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.document import Document, Record
+from ledgerfed.protocol.document import Document, Record, unset, without_unset
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
 
@@ -32,10 +33,51 @@ _DECIMAL: Final = re.compile(r"-?(0|[1-9][0-9]{0,20})(\.[0-9]{1,20})?(e[+-]?[0-9
 
 
 class Shape(StrEnum):
-    """What a column holds: a feature in shared units, or the size of its deviation from the centre."""
+    """What a column holds: a feature in shared units, or the size of its deviation from the centre.
+
+    A PRODUCT is the feature times the weight of an operating point, and a POINT is that of a constant 1.
+    """
 
     LINEAR = "linear"
     DEVIATION = "deviation"
+    PRODUCT = "product"
+    POINT = "point"
+
+
+@dataclass(frozen=True, slots=True)
+class Point(Record):
+    """An operating point: a `value` of the regime `variable`, which is a number or the level of a category.
+
+    A case's *weight* at the point follows from the sum of its `features` as they are recorded. It `rises`
+    from 0 to 1 between two numbers and `falls` to 0 between two others, both linearly; the first and the last
+    point lack one of these. It is 0 where a feature is unknown.
+    """
+
+    modality: str
+    variable: str
+    value: str
+    features: tuple[str, ...]
+    rises: tuple[str, ...] = ()
+    falls: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if not self.features or {len(self.rises), len(self.falls)} not in ({0, 2}, {2}):
+            raise InvalidValueError(
+                f"{self.label!r} needs a feature, and two numbers to rise or fall between"
+            )
+        for text in (*self.rises, *self.falls):
+            require_decimal(f"a bound of {self.label!r}", text)
+
+    @property
+    def is_level(self) -> bool:
+        """Whether the regime is a category."""
+        return self.features[0].startswith(f"{self.variable}=")
+
+    @property
+    def label(self) -> str:
+        """The point's name for people."""
+        return f"{self.variable} {self.value}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +87,7 @@ class Column(Record):
     With a `log_shift`, log(value + log_shift) stands in place of the value. Columns of one `group` share a
     ridge penalty. A `flag` is 0 or 1, such as a level of a category. The centre and scale of a `coarse`
     column are only a public range: the scale is right within a factor of two, and the centre within half a
-    scale. `consensus.newton.totals` refines them.
+    scale. `consensus.newton.totals` refines them. Only the shapes PRODUCT and POINT have a `point`.
     """
 
     modality: str
@@ -57,6 +99,7 @@ class Column(Record):
     group: Annotated[int, 0, MAX_GROUPS - 1] = 0
     flag: bool = False
     coarse: bool = False
+    point: Point | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -65,21 +108,33 @@ class Column(Record):
                 require_decimal(f"the {what} of {self.feature!r}", text)
         if not is_positive(self.scale):
             raise InvalidValueError(f"the scale of {self.feature!r} is above zero, got {self.scale}")
+        if (self.point is None) == (self.shape in (Shape.PRODUCT, Shape.POINT)):
+            raise InvalidValueError(f"{self.feature!r} has an operating point only as a product or a point")
 
     def document(self) -> Any:
-        """Return the JSON object; it has the key `coarse` only if it is true."""
-        return {key: value for key, value in Record.document(self).items() if key != "coarse" or value}
+        """Return the JSON object; it has the keys `coarse` and `point` only if they are set."""
+        return without_unset(Record.document(self) | {"coarse": self.coarse or None}, ("coarse", "point"))
 
     @classmethod
     def from_document(cls, document: object) -> Column:
         """Read the JSON object; InvalidValueError: it is malformed."""
         is_coarse = isinstance(document, dict) and document.get("coarse") is True
-        return cls.completed(document) if is_coarse else cls.completed(document, coarse=False)
+        absent = unset(document, ("point",)) | ({} if is_coarse else {"coarse": False})
+        return cls.completed(document, **absent)
+
+    @property
+    def modalities(self) -> set[str]:
+        """The modalities that the column is made from: a product also needs that of its regime."""
+        return {self.modality} if self.point is None else {self.modality, self.point.modality}
 
     @property
     def label(self) -> str:
         """The column's name for people, without its modality."""
         name = self.feature if self.log_shift is None else f"log {self.feature}"
+        if self.point is not None:
+            return (
+                f"{name} at {self.point.label}" if self.shape is Shape.PRODUCT else f"at {self.point.label}"
+            )
         return name if self.shape is Shape.LINEAR else f"deviation of {name}"
 
 
@@ -120,6 +175,11 @@ class RiskBasis(Document):
             raise InvalidValueError(f"a modality is named twice in {', '.join(self.modalities)}")
         if strangers := {column.modality for column in self.columns} - {*self.modalities}:
             raise InvalidValueError(f"no encoder is named for the modality {min(strangers)!r}")
+        points = self.points
+        if lost := [c.label for c in self.columns if c.point is not None and c.point not in points]:
+            raise InvalidValueError(f"the operating point of {lost[0]!r} has no column of its own")
+        if any(c.point and c.shape is Shape.POINT and c.point.modality != c.modality for c in self.columns):
+            raise InvalidValueError("the column of an operating point is in the modality of its regime")
         if self.ridge != AUTO and require_decimal("ridge", self.ridge).startswith("-"):
             raise InvalidValueError(f'ridge is "auto" or a number from 0 on, got {self.ridge}')
         if self.knots and not (self.horizon and all(a < b for a, b in pairwise(self.knots))):
@@ -170,6 +230,11 @@ class RiskBasis(Document):
         return tuple(encoding.name for encoding in self.encodings)
 
     @property
+    def points(self) -> tuple[Point, ...]:
+        """The operating points on which effects may depend; none without a regime."""
+        return tuple(c.point for c in self.columns if c.shape is Shape.POINT and c.point is not None)
+
+    @property
     def has_ranges(self) -> bool:
         """Whether the units of any column are only a public range."""
         return any(column.coarse for column in self.columns)
@@ -184,6 +249,11 @@ class RiskBasis(Document):
 def read_risk_basis(document: bytes) -> RiskBasis:
     """Return the basis of a risk federation's configuration; InvalidValueError: it is none."""
     return RiskBasis.from_bytes(document)
+
+
+def regime_in_words(points: Sequence[Point]) -> str:
+    """Return a regime with its points, such as "'load' at 60, 80"."""
+    return f"{points[0].variable!r} at {', '.join(point.value for point in points)}"
 
 
 def require_decimal(name: str, text: str) -> str:

@@ -14,10 +14,20 @@ import numpy as np
 from ledgerfed.audit.results import counted_cases as why
 from ledgerfed.audit.results.counted_cases import MemberCases
 from ledgerfed.audit.results.defences import Defences
-from ledgerfed.audit.results.estimable import CONSTANT, CUT, MASKED, SEPARATION, Counts, Flags, levels_of
+from ledgerfed.audit.results.estimable import (
+    CONSTANT,
+    CUT,
+    MASKED,
+    REGIME,
+    SEPARATION,
+    Counts,
+    Flags,
+    levels_of,
+)
 from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.risk_basis import AUTO, regime_in_words
 
 Name = Callable[[int], str]
 """Returns what a sentence calls the member with a registry index."""
@@ -50,6 +60,7 @@ def notes_on(found: Defences, name: Name = by_index) -> list[str]:
         *map(Grave, _separation(found)),
         *map(str if found.basis.is_penalised else Grave, _collinear(found)),
         *_cut(found),
+        *_regime(found),
         *_ridge(found),
         *_unknown(found),
     )
@@ -280,6 +291,18 @@ def _cut(found: Defences) -> Iterator[str]:
         )
         mostly = f"; there is no odds ratio for {_columns(found, lost)}, as most unusual values were cut"
         yield line + mostly * bool(lost.any())
+
+
+def _regime(found: Defences) -> Iterator[str]:
+    if not found.basis.points:
+        return
+    products = f"the products with the regime {regime_in_words(found.basis.points)}"
+    if not found.findings.reasons[REGIME].any():
+        yield f"{products} are switched off, as the members' cases do not support them"
+        return
+    is_tested = found.basis.ridge == AUTO and not found.is_hidden
+    how = "are admitted" if is_tested else "are in the model, without a test on held-out members"
+    yield f"{products} {how}: a feature has an odds ratio at each operating point, and no common one"
 
 
 def _ridge(found: Defences) -> Iterator[str]:

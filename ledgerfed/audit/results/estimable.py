@@ -7,7 +7,9 @@ A column gets no odds ratio if it is
   such a model is certain of nearly every case, no column has an estimate;
 - collinear: the other columns explain all but 1 / INFLATED of its variance. With few cases for the columns
   that always happens, and only duplicates count;
-- constant: no member's cases tell anything of it.
+- constant: no member's cases tell anything of it;
+- part of the regime: an operating point's intercept, the regime itself, or a feature that has a slope at each
+  point. These columns share their effects with the products, which have the odds ratios.
 
 Internal: it may change in any release.
 """
@@ -26,12 +28,13 @@ from ledgerfed.audit.results.odds_ratios import SWITCHED_OFF, precision_of
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
 
 Counts: TypeAlias = npt.NDArray[np.int64]
 Flags: TypeAlias = npt.NDArray[np.bool_]
 MASKED, CUT, SEPARATION, COLLINEAR, CONSTANT = "masked", "cut", "separation", "collinear", "constant"
+REGIME: Final = "regime"
 MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
 INFLATED: Final = 500.0
@@ -116,6 +119,7 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
     is_masked = facts.hidden > MOST_HIDDEN * (facts.hidden + facts.shown)
     one_sided = np.isin(facts.sides, (EVENTS, NON_EVENTS))
     separates = one_sided.any(1) | np.isin(np.arange(p), facts.together)
+    of_regime = _of_regime(basis, used)
     is_flat, groups = np.zeros(p, np.bool_), list[tuple[int, ...]]()
     is_free = not basis.is_penalised and facts.products is not None
     has_precision = fit.information is None
@@ -123,7 +127,7 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
         separates[:] = True
     if facts.products is not None:
         # the information of a model that separates has vanished, though the columns vary
-        judged = used & ~(separates & is_free & (not facts.is_exact))
+        judged = used & ~of_regime & ~(separates & is_free & (not facts.is_exact))
         is_flat = judged & (np.diag(facts.products) <= 0)
         groups = [*_collinear(facts.products, np.flatnonzero(judged & ~is_flat), cases)]
     is_collinear = np.isin(np.arange(p), [j for group in groups for j in group])
@@ -135,11 +139,22 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
         SEPARATION: separates,
         COLLINEAR: is_collinear,
         CONSTANT: is_flat & ~is_masked & ~separates,
+        REGIME: of_regime,
     }
     # the intercept is the log odds on the lower side of every column
     is_lost = is_free and bool(one_sided[:, 1].any() or separates.all())
     reasons = {why: has & used for why, has in reasons.items()}
     return Findings(used, reasons, tuple(groups), basis.width - 1 if is_lost else None)
+
+
+def _of_regime(basis: RiskBasis, used: Flags) -> Flags:
+    """Return which columns [p] share their effect with products or points that are `used`."""
+    columns = [column for column, is_used in zip(basis.columns, used, strict=True) if is_used]
+    shared = {(c.modality, c.feature) for c in columns if c.point}
+    shared |= {(c.point.modality, name) for c in columns if c.point for name in c.point.features}
+    return np.array(
+        [c.shape is not Shape.PRODUCT and (c.modality, c.feature) in shared for c in basis.columns]
+    )
 
 
 def _is_certain(basis: RiskBasis, model: GlobalModel, fit: Fit) -> bool:

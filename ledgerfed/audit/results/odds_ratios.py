@@ -48,6 +48,9 @@ class OddsRatio:
     the share of the coefficient's precision that is the ridge. Where an odds ratio would mislead, `withheld`
     says why, and it, its interval and `std_error` are NaN; the model still predicts with `coefficient`.
     If only the precision is unknown, `odds_ratio` stays, and interval, `std_error` and `shrinkage` are NaN.
+
+    A product's term is the feature's whole slope at its operating point. The feature's own term is then its
+    slope where the regime is unknown.
     """
 
     modality: str
@@ -133,7 +136,7 @@ def _covariance(
 
 
 def _per(column: Column) -> float:
-    return 1.0 if column.flag else float(column.scale)
+    return 1.0 if column.flag or column.shape is Shape.POINT else float(column.scale)
 
 
 def _ratios(log_odds: float, half_width: float) -> tuple[float, float, float]:
@@ -145,8 +148,14 @@ def _ratios(log_odds: float, half_width: float) -> tuple[float, float, float]:
 def _to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:
     """Return the matrix [d, d] that turns coefficients in shared units into those of recorded values."""
     matrix = np.eye(basis.width)
+    linear = {(c.modality, c.feature): j for j, c in enumerate(basis.columns) if c.shape is Shape.LINEAR}
+    intercepts = {c.point: j for j, c in enumerate(basis.columns) if c.shape is Shape.POINT}
     for j, column in enumerate(basis.columns):
-        scale = float(column.scale)
+        scale, shared = float(column.scale), linear.get((column.modality, column.feature))
         matrix[j, j] = 1 / scale
-        matrix[-1, j] = -float(column.centre) / scale if column.shape is Shape.LINEAR else -MEAN_DEVIATION
+        if column.shape is not Shape.POINT:
+            at_zero = -MEAN_DEVIATION if column.shape is Shape.DEVIATION else -float(column.centre) / scale
+            matrix[intercepts.get(column.point, -1), j] = at_zero
+        if column.shape is Shape.PRODUCT and shared is not None:
+            matrix[j, shared] = 1 / float(basis.columns[shared].scale)
     return matrix

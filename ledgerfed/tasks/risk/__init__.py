@@ -7,6 +7,8 @@ and step 8. For risk:
 
 - Outcomes and modalities, or one table (docs/how-to/one-table.md) with both, become standardised cases
   (`data/modalities/`, `model/one_table.py`, `model/cohort.py`).
+- A regime gives the features a slope at each of its operating points (`model/regime.py`,
+  `model/operating_points.py`, `model/products.py`).
 - With a horizon, the time since entry becomes the intercepts of a baseline hazard
   (`data/modalities/entry.py`, `model/baseline.py`, `model/since_entry.py`).
 - New outcomes, a removed or corrected case, or a fit that has not converged start a round (`learner.py`,

@@ -22,7 +22,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import BASIS, founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, regime_in_words
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.options import RiskOptions
@@ -51,6 +51,8 @@ def proposed(
         units={name: one.units for name, one in modalities.items() if one.units},
         **plan,
     )
+    if (privacy := founder.decisions.privacy) is not None and privacy.epsilon is not None:
+        options = options.with_noise()
     data = risk_data(founder.source, founder.places)
     basis, notes = propose_basis(
         data,
@@ -90,6 +92,12 @@ def ranges_in_words(basis: RiskBasis, *, summed: int = 0) -> Iterator[str]:
         "their logarithm), with the median of each to a factor of two. `units` by hand for every variable "
         "disclose only the names"
     )
+    if basis.points:
+        yield (
+            f"they learn the regime, {regime_in_words(basis.points)}, and such a range of each feature at "
+            "each point that you run at. A regime that you did not name tells that your measurements or "
+            'outcomes depend on it; regime = "none" discloses neither'
+        )
     if summed:
         yield (
             f"the first sum refines the ranges into a federated standardisation, from {summed} patients or "
@@ -133,6 +141,8 @@ def _settings(founder: Founder) -> str:
     """Return all that the basis follows from, but for the files."""
     modalities = {name: asdict(replace(one, data="")) for name, one in founder.modalities.items()}
     plan = asdict(founder.plan or RiskPlan())
+    if plan["regime"] == AUTO:  # as earlier releases have kept it
+        del plan["regime"]
     mode = [] if founder.decisions.privacy is None else [SECURE_SUM]
     return json.dumps([decisions_of(founder).target, plan, modalities, *mode], sort_keys=True, default=str)
 

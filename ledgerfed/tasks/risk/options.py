@@ -31,6 +31,11 @@ class RiskPlan:
         2, "From so many patients or machines; who has fewer gets the model, but sends nothing.", least=1
     )
     publish_units: bool = setting(False, "Publish the centres and scales of your features.")
+    regime: str = setting(
+        "auto",
+        'The variable on which effects may depend, such as "load" or "load: 20, 60, 100"; "auto" or "none".',
+        metavar="VARIABLE",
+    )
 
     def __post_init__(self) -> None:
         for name, declared in settings_of(RiskPlan).items():

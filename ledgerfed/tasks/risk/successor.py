@@ -13,15 +13,17 @@ from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import RiskBasis, Shape, regime_in_words
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
 from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
+from ledgerfed.tasks.risk.model.options import regime_setting
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 _OF_VARIABLES: Final = ("variables", "levels", "flags", "ordered", "missing")
 """The settings of an encoder that list its variables, or have them as keys."""
+_WITH_UNITS: Final = (Shape.LINEAR, Shape.PRODUCT)
 
 
 def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
@@ -68,6 +70,7 @@ def _plan(basis: RiskBasis, options: Mapping[str, Any]) -> RiskPlan:
     kept = {name: getattr(basis, name) for name in field_names(RiskPlan) if hasattr(basis, name)}
     could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
     kept["nonlinear"] = _bends(basis) or not could_bend
+    kept["regime"] = regime_setting(basis.points)
     if options.get("horizon", basis.horizon) != basis.horizon:
         del kept["every"]
     return RiskPlan(**kept | given_for(RiskPlan, options))
@@ -105,7 +108,7 @@ def _names(given: str | Sequence[str]) -> list[str]:
 def basis_in_words(basis: RiskBasis) -> dict[str, str]:
     """Return outcome, predictors and model by subject."""
     within = f", within {basis.horizon}; a case every {basis.every}" if basis.horizon else ""
-    units = [f"{c.label} {c.centre} ± {c.scale}" for c in basis.columns if c.shape is Shape.LINEAR]
+    units = [f"{c.label} {c.centre} ± {c.scale}" for c in basis.columns if c.shape in _WITH_UNITS]
     return {
         "outcome": f"{basis.outcome}{within}",
         **dict(_predictors(basis)),
@@ -113,6 +116,7 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
         "ridge": basis.ridge,
         "intercept": "one for each member" if basis.site_intercepts else "shared",
         "shape": "linear, and the size of deviations" if _bends(basis) else "linear",
+        **({"regime": regime_in_words(basis.points)} if basis.points else {}),
         "cut": f"at {basis.limit} scales from the centre" if basis.limit else "nowhere",
         "ranges" if basis.has_ranges else "units": "; ".join(units),
     }

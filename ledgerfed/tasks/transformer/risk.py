@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,6 +14,8 @@ from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, risk_data, told_files
 from ledgerfed.tasks.risk.founding import proposed
+from ledgerfed.tasks.risk.model.options import NONE
+from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.record import RiskRecord
 from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
 from ledgerfed.tasks.transformer.model.risk_split import held_out, is_by_unit
@@ -29,7 +31,8 @@ if TYPE_CHECKING:
 
 def describe(home: Path, founder: Founder, tell: Reporter) -> str:
     """Return the network for the founder's files, and say what it discloses; raises as `proposed`."""
-    publish = founder.plan is not None and founder.plan.publish_units
+    plan = replace(founder.plan or RiskPlan(), regime=NONE)  # a network learns products by itself
+    founder, publish = replace(founder, plan=plan), plan.publish_units
     linear, notes = proposed(founder, work_in(home, tell), publish=publish, from_entry=False)
     network = RiskNetwork.of(linear)
     for line in (*notes, *_disclosed(network, published=publish)):

@@ -10,6 +10,7 @@ import pytest
 from released.stored_clinics import TASKS, unpack
 from support.harness.node_processes import called
 from support.histories.risk_walk import converged_walk, index
+from support.risk.operating_plants import plants
 from support.risk.risk_sites import sites, trained
 
 import ledgerfed as lf
@@ -42,6 +43,22 @@ def by_script(document, basis, cases, modalities, since_entry=0):
             inputs[k][name] = {feature.name: None if np.isnan(x) else x for feature, x in pairs}
     model = json.loads(json.dumps(document, allow_nan=False))
     return [script()(model, case, since_entry) for case in inputs]
+
+
+@pytest.mark.parametrize("kind", ["clusters", "category"])
+def test_the_script_gets_the_risks_of_a_model_with_operating_points(kind):
+    outcomes, modalities = plants(kind, cases=600)
+    fed = lf.simulate_risk(outcomes, modalities)
+    document = exported(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 3)
+    assert document["version"] == 3
+    assert all(f"`{key}`" in PAGE for key in document["columns"][-1]["point"])
+    settings, sensors = (modalities[name].head(20).copy() for name in ("settings", "sensors"))
+    settings.loc[0, "speed"], sensors.loc[1, "torque"], sensors.loc[2, "torque"] = None, np.nan, 400
+    if kind == "clusters":
+        settings.loc[3:5, "speed"] = 1150, 1280, 4000
+    asked = {"settings": settings.drop([6, 7]), "sensors": sensors.drop([7, 8])}
+    cases = settings[["unique_id"]]
+    np.testing.assert_allclose(by_script(document, fed.basis, cases, asked), fed.predict(cases, asked).risk)
 
 
 def generated(horizon):

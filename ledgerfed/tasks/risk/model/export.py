@@ -3,7 +3,8 @@
 Rules:
 - the document holds all that `risk.model.predict.Predictor` computes a global risk from, and nothing of a
   member's own; so every member gets the same one for a round;
-- a change that makes the documented script give other risks needs a new VERSION.
+- a change that makes the documented script give other risks needs a new VERSION. A model without operating
+  points keeps the version before, so that scripts that were copied then go on working.
 
 Internal: it may change in any release.
 """
@@ -18,14 +19,15 @@ from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, RiskBasis
+from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, Point, RiskBasis
 from ledgerfed.tasks.risk.model.baseline import middles
 from ledgerfed.tasks.risk.model.likelihood import intercepts
 from ledgerfed.tasks.risk.model.needed_history import Need, needs_of
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 
 FORMAT: Final = "ledgerfed-risk-model"
-VERSION: Final = 2
+VERSION: Final = 3
+WITHOUT_POINTS: Final = 2
 NOTES: Final = (
     "This is the federation's global model, not a member's personal model. `ledgerfed predict` blends it "
     "with the member's own model and base rate, so its risks differ.",
@@ -57,7 +59,7 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
     }
     return {
         "format": FORMAT,
-        "version": VERSION,
+        "version": VERSION if basis.points else WITHOUT_POINTS,
         "round": number,
         "model": to_hex(model.hash()),
         "converged": fit.converged,
@@ -99,4 +101,14 @@ def _column(column: Column, coefficient: float) -> dict[str, Any]:
         "scale": float(column.scale),
         "shape": column.shape.value,
         "coefficient": coefficient,
+    } | ({} if column.point is None else {"point": _point(column.point)})
+
+
+def _point(point: Point) -> dict[str, Any]:
+    return {
+        "name": point.label,
+        "modality": point.modality,
+        "features": [*point.features],
+        "values": [*map(float, (*point.rises, *point.falls))],
+        "weights": [0, 1][: len(point.rises)] + [1, 0][: len(point.falls)],
     }

@@ -15,6 +15,7 @@ from ledgerfed.data.modalities.event_log import default_every
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.payload import MAX_WIDTH
 from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.baseline import KNOTS
@@ -26,6 +27,7 @@ from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, with
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.products import WIDEST, Founding, with_products
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
 
 INTERVALS: Final = 4
@@ -130,17 +132,20 @@ def basis_of(
         if unused := [*dict.fromkeys(f.variable for f in modality.features if f.variable not in used)]:
             why = f"constant, or fewer than {FEWEST_VALUES} values; give `units` to keep them"
             notes.append(f"{origin}: left out {_listed(unused)} ({why})")
-    taken, on_width = within_width(offers, max(INTERVALS, _intercepts(found)), by_descent=by_descent)
-    notes += on_width
+    intercepts = max(INTERVALS, _intercepts(found))
+    taken, on_width = within_width(offers, intercepts, by_descent=by_descent)
+    founding = Founding(options, found.encodings, found.encoded, found.outcomes, sources, coarse, by_descent)
+    room = (MAX_WIDTH - intercepts if by_descent else WIDEST) - len(taken)
+    taken, on_regime = with_products(founding, taken, room)
+    notes += [*on_width, *on_regime]
+    shared = [offer.column for offer in taken if offer.column.point is None]
     groups = [*dict.fromkeys(offer.group for offer in taken)]
     if len(groups) > MAX_GROUPS:
         taken = [replace(offer, group=offer.group[:2]) for offer in taken]
         groups = [*dict.fromkeys(offer.group for offer in taken)]
     basis = RiskBasis(
         options.outcome,
-        tuple(
-            with_bounds(one, found.encoded[one.name], [o.column for o in taken]) for one in found.encodings
-        ),
+        tuple(with_bounds(one, found.encoded[one.name], shared) for one in found.encodings),
         tuple(replace(offer.column, group=groups.index(offer.group)) for offer in taken),
         options.horizon,
         options.every,

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
 from math import isfinite
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.hashing import require_range
-from ledgerfed.protocol.risk_basis import AUTO
+from ledgerfed.protocol.risk_basis import AUTO, Point
 from ledgerfed.tasks.risk.options import RiskPlan
 
+NONE: Final = "none"
+MOST_POINTS: Final = 8
 _USUAL = RiskPlan()
 
 
@@ -23,6 +26,7 @@ class RiskOptions:
     has settings by modality, the encoder's name under "encoder". `units` has a centre and a scale by
     modality and feature or variable, in place of the founder's own. A `ridge` of 0 asks for the maximum
     likelihood estimate: features enter as they are recorded, without logarithm, limit or deviation.
+    `read_regime` explains `regime`.
     """
 
     outcome: str = "y"
@@ -35,6 +39,7 @@ class RiskOptions:
     min_units: int = _USUAL.min_units
     encoders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     units: Mapping[str, Mapping[str, tuple[float, float]]] = field(default_factory=dict)
+    regime: str = _USUAL.regime
 
     def __post_init__(self) -> None:
         if self.ridge != AUTO and not 0 <= _number(self.ridge) <= 1e6:
@@ -44,6 +49,8 @@ class RiskOptions:
         for name in ("site_intercepts", "nonlinear"):
             if not isinstance(getattr(self, name), bool):
                 raise InvalidValueError(f"{name} is true or false, got {getattr(self, name)!r}")
+        if read_regime(self.regime)[0] not in (AUTO, NONE) and self.is_plain:
+            raise InvalidValueError(f"regime is {self.regime!r}, which needs a ridge; leave out ridge = 0")
         if self.every and not self.horizon:
             raise InvalidValueError(f"every is {self.every!r}, but there is no horizon; give both or neither")
         for modality, units in self.units.items():
@@ -55,10 +62,42 @@ class RiskOptions:
                         f"[80, 15]; got {pair!r}"
                     )
 
+    def with_noise(self) -> RiskOptions:
+        """Return the choices under differential privacy: no regime is sought, as that would read outcomes."""
+        return replace(self, regime=NONE) if self.regime == AUTO else self
+
     @property
     def is_plain(self) -> bool:
         """Whether the model is the maximum likelihood estimate on the features as they are recorded."""
         return self.ridge != AUTO and not float(self.ridge)
+
+
+def read_regime(text: object) -> tuple[str, list[float]]:
+    """Return AUTO, NONE or the variable in a text such as "load: 20, 60", and its ascending operating points.
+
+    Raises:
+        InvalidValueError: it is no such text.
+    """
+    if not isinstance(text, str) or not text.strip():
+        raise InvalidValueError(f'regime is the name of a variable, "auto" or "none", got {text!r:.80}')
+    name, colon, listed = text.rpartition(":")
+    numbers = sorted(map(_number, listed.split(",")))
+    if not colon or not any(map(isfinite, numbers)):  # a name may have a colon
+        return text.strip(), []
+    are_apart = all(high - low > 1e-6 * max(abs(low), abs(high), 1e-6) for low, high in pairwise(numbers))
+    if not (2 <= len(numbers) <= MOST_POINTS and are_apart and all(abs(one) < 1e15 for one in numbers)):
+        raise InvalidValueError(
+            f'regime has 2 to {MOST_POINTS} different numbers, as in "load: 20, 60, 100"; got {text!r:.80}'
+        )
+    return name.strip(), numbers
+
+
+def regime_setting(points: Sequence[Point]) -> str:
+    """Return the text for `read_regime` that gives these operating points."""
+    if not points:
+        return NONE
+    name = f"{points[0].modality}/{points[0].variable}"
+    return name if points[0].is_level else f"{name}: {', '.join(point.value for point in points)}"
 
 
 def _number(value: Any) -> float:

@@ -1,7 +1,9 @@
 """Chooses the ridge penalties from the members' published steps, so that it needs nobody's rows.
 
 Groups of columns differ as their marginal likelihood suggests (MacKay 1992), shrunk towards each other. The
-common factor, and whether the sizes of deviations enter at all, is what predicts held-out members best.
+common factor, and whether products with a regime and the sizes of deviations enter at all, is what predicts
+held-out members best. Where one member alone runs at an operating point, no other can predict it, and the
+marginal likelihood decides these too.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from ledgerfed.audit.results.odds_ratios import SWITCHED_OFF
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape
-from ledgerfed.tasks.risk.model.shared_model import Step, along, penalty_matrix, solved, total
+from ledgerfed.tasks.risk.model.shared_model import JITTER, Step, along, penalty_matrix, solved, total
 
 LEAST: Final = 0.1
 MOST: Final = 1e5
@@ -24,14 +26,18 @@ FOLDS: Final = 10
 ALIKE: Final = 2.0
 """A group's penalty is pulled towards the common one with the weight of so many coefficients."""
 WORTH: Final = 1.0
-"""The held-out log likelihood that deviations, or other penalties than the last, must gain; times the design
-effect."""
+"""The held-out log likelihood that products, deviations, or other penalties than the last, must gain; times
+the design effect."""
 SMALL: Final = 0.4
 """A move of the log odds up to which a quadratic describes the log likelihood well."""
 CALIBRATION: Final = 3.0
 """Miscalibration counts so many times more: the held-out loss is flat near its best, the slope is not."""
+ALONE: Final = 0.9
+"""A fold with this share of the information about an operating point is alone there."""
 STRIDE: Final = 1.5
 TUNED: Final = 9
+KEPT: Final = 3
+"""Products that are admitted after so many rounds stay: steps about a sharp model understate their worth."""
 REACH: Final = 4.0
 """After n rounds, the logarithm of the penalties moves by at most REACH / n."""
 
@@ -60,16 +66,22 @@ def choose_ridge(
         loss = sum(_loss(fold, theta, without) for fold, without in zip(folds, others, strict=True))
         return loss + CALIBRATION * _miscalibration(folds, others, basis.intervals)
 
-    bent = np.zeros(basis.groups, np.bool_)
-    bent[[column.group for column in basis.columns if column.shape is Shape.DEVIATION]] = True
-    loss, ridge = _best_factor(held_out, _by_evidence(whole, basis, ~bent, design_effect))
-    if bent.any():
-        with_bent, other = _best_factor(
-            held_out, _by_evidence(whole, basis, np.ones_like(bent), design_effect)
-        )
-        if with_bent < loss - WORTH * design_effect:
-            loss, ridge = with_bent, other
-    if loss >= held_out(before) - WORTH * design_effect:
+    def marginal(ridge: Floats) -> float:
+        penalty = penalty_matrix(basis, ridge)
+        penalised, features = whole.information + penalty, len(basis.columns)
+        complexity = np.linalg.slogdet(penalised)[1] - np.log(np.diag(penalty)[:features]).sum()
+        return float(design_effect * complexity - whole.moment @ solved(penalised, whole.moment)) / 2
+
+    judged = marginal if _is_alone(folds, basis) else held_out
+    products = _groups_of(basis, Shape.PRODUCT, Shape.POINT)
+    used = _groups_of(basis, Shape.LINEAR) | (products & (before < SWITCHED_OFF) & (rounds >= KEPT))
+    loss, ridge = _best_factor(judged, _by_evidence(whole, basis, used, design_effect))
+    for offered in (products & ~used, _groups_of(basis, Shape.DEVIATION)):
+        if offered.any():
+            wider, other = _best_factor(judged, _by_evidence(whole, basis, used | offered, design_effect))
+            if wider < loss - WORTH * design_effect:
+                loss, ridge, used = wider, other, used | offered
+    if loss >= judged(before) - WORTH * design_effect:
         return before
     # The steps are valid near their base model only, so the penalties go half the way.
     way, reach = (
@@ -77,6 +89,18 @@ def choose_ridge(
         REACH / max(1, rounds),
     )
     return _times(ridge, float(np.exp(np.clip(way / 2, -reach, reach) - way)))
+
+
+def _groups_of(basis: RiskBasis, *shapes: Shape) -> Flags:
+    """Return which groups [groups] have columns of these shapes."""
+    return np.isin(np.arange(basis.groups), [c.group for c in basis.columns if c.shape in shapes])
+
+
+def _is_alone(folds: Sequence[Step], basis: RiskBasis) -> bool:
+    """Return whether one fold has nearly all the information about some operating point."""
+    diagonals = np.array([np.diag(fold.information)[: len(basis.columns)] - JITTER for fold in folds])
+    at_points = (diagonals[:, [c.point == point for c in basis.columns]].sum(1) for point in basis.points)
+    return any(at.max() > max(1.0, ALONE * at.sum()) for at in at_points)
 
 
 def _loss(fold: Step, theta: Floats, without: Floats) -> float:

@@ -14,7 +14,7 @@ import numpy as np
 from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import Column, Point, RiskBasis, Shape
 
 FEWEST_VALUES: Final = 5
 """Units that are published stand for at least so many values."""
@@ -28,7 +28,8 @@ FLAG_SCALE: Final = "0.5"
 class Design:
     """Cases in shared units: `X` [n, columns], 0 where a value is missing, and `present` [n, modalities].
 
-    The `recorded` values [n, columns], NaN where missing, are kept for other `units` or another `limit`.
+    The `recorded` values [n, columns], NaN where missing, are kept for other `units` or another `limit`. The
+    column of an operating point keeps those of its regime.
     """
 
     X: Floats
@@ -66,8 +67,13 @@ def column_of(
     scale = float(inner.std())
     if scale <= 1e-9 * np.abs(inner).max():
         return None
-    centre = round(float(inner.mean()), 1 - int(np.floor(np.log10(scale))))
-    return Column(modality, feature.name, decimal(centre), f"{scale:.2g}", shift)
+    return rounded_units(Column(modality, feature.name, "0", "1", shift), float(inner.mean()), scale)
+
+
+def rounded_units(column: Column, centre: float, scale: float) -> Column:
+    """Return a column with this centre and scale, rounded as `column_of` says."""
+    centre = round(float(centre), 1 - int(np.floor(np.log10(scale))))
+    return replace(column, centre=decimal(centre), scale=f"{scale:.2g}")
 
 
 def as_range(column: Column) -> Column:
@@ -92,6 +98,15 @@ def standardised(column: Column, values: Floats) -> Floats:
     return (values - float(column.centre)) / float(column.scale)
 
 
+def weight_at(point: Point, values: Floats) -> Floats:
+    """Return how far cases with these values [n] of the regime are at a point, from 0 to 1; 0 for NaN."""
+    weights = np.ones(len(values))
+    for bounds, ends in ((point.rises, (0, 1)), (point.falls, (1, 0))):
+        if bounds:
+            weights *= np.interp(values, [*map(float, bounds)], ends)
+    return np.where(np.isnan(values), 0, weights)
+
+
 def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> Design:
     """Return the columns of so many cases; a modality that is not `encoded` is absent from all."""
     recorded = np.full((cases, len(basis.columns)), np.nan)
@@ -101,8 +116,12 @@ def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> D
             continue
         present[:, m], places = found.present, {feature.name: k for k, feature in enumerate(found.features)}
         for j, column in enumerate(basis.columns):
-            if column.modality == name and column.feature in places:
-                recorded[:, j] = np.where(found.present, found.values[:, places[column.feature]], np.nan)
+            features = (
+                column.point.features if column.point and column.shape is Shape.POINT else [column.feature]
+            )
+            if column.modality == name and places.keys() >= {*features}:
+                values = found.values[:, [places[feature] for feature in features]].sum(1)
+                recorded[:, j] = np.where(found.present, values, np.nan)
     return Design(_columns(basis, recorded), present, recorded, basis.columns, basis.limit)
 
 
@@ -121,9 +140,15 @@ def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.
 
 def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
     X, limit = np.zeros_like(recorded), basis.limit or np.inf
+    of_points = (
+        values for c, values in zip(basis.columns, recorded.T, strict=True) if c.shape is Shape.POINT
+    )
+    weights = {point: weight_at(point, own) for point, own in zip(basis.points, of_points, strict=True)}
     for j, column in enumerate(basis.columns):
-        z = np.clip(standardised(column, recorded[:, j]), -limit, limit)
-        z = z if column.shape is Shape.LINEAR else np.abs(z) - MEAN_DEVIATION
+        values = np.ones(len(X)) if column.shape is Shape.POINT else recorded[:, j]
+        z = np.clip(standardised(column, values), -limit, limit)
+        z = np.abs(z) - MEAN_DEVIATION if column.shape is Shape.DEVIATION else z
+        z = z if column.point is None else z * weights[column.point]
         X[:, j] = np.where(np.isnan(z), 0, z)
     return X
 

@@ -19,7 +19,7 @@ from ledgerfed.errors import FitError
 from ledgerfed.protocol.risk_basis import Column, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.totals import in_units
-from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
+from ledgerfed.tasks.risk.model.units import Design
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, MODELS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.sums import Hidden
@@ -119,8 +119,8 @@ def _with_columns(basis: RiskBasis) -> list[str]:
 
 
 def _columns_of(columns: tuple[Column, ...], modality: str) -> tuple[Column, ...]:
-    """Return a modality's columns, with their groups counted from 0."""
-    own = [column for column in columns if column.modality == modality]
+    """Return the columns that need only this modality, with their groups counted from 0."""
+    own = [column for column in columns if column.modalities == {modality}]
     groups = sorted({column.group for column in own})
     return tuple(replace(column, group=groups.index(column.group)) for column in own)
 
@@ -128,7 +128,7 @@ def _columns_of(columns: tuple[Column, ...], modality: str) -> tuple[Column, ...
 def _only(cohorts: Mapping[str, Cohort], basis: RiskBasis, modality: str) -> dict[str, Cohort]:
     """Return the cohorts with one modality's columns."""
     place = basis.modalities.index(modality)
-    own = modality_of_columns(basis) == place
+    own = np.array([column.modalities == {modality} for column in basis.columns])
 
     def cut(design: Design) -> Design:
         recorded = None if design.recorded is None else design.recorded[:, own]

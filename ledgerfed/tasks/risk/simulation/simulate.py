@@ -130,6 +130,7 @@ def simulate_risk(
     home = workspace_of(workspace or None)
     shown = Progress(on_progress, cache)
     hidden = Hidden.chosen(privacy, **given_for(HiddenFit, chosen))
+    options = options.with_noise() if hidden and hidden.noise else options
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
     data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)

@@ -43,7 +43,7 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.data import RiskData, notes_of
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.founding import as_pinned, basis_of, survey
-from ledgerfed.tasks.risk.model.options import RiskOptions
+from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.predict import doubts, require_round, traced
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
@@ -105,7 +105,9 @@ def simulate_risk_transformer(
     round_options = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
     schedule = SCHEDULE.chosen(options or {})
     shown = Progress(on_progress, cache)
-    chosen = RiskOptions(outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {})
+    chosen = RiskOptions(
+        outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {}, regime=NONE
+    )
     data = RiskData(outcomes, modalities, id_col, time_col)
     with shown.work() as work:
         read = survey(data, chosen, work, member_col, from_entry=False)
