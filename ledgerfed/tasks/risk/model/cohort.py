@@ -24,7 +24,7 @@ from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.one_table import joined_by
 from ledgerfed.tasks.risk.model.row_identity import by_content
 from ledgerfed.tasks.risk.model.site_differences import in_doubtful_units
-from ledgerfed.tasks.risk.model.units import Design, design_of, modality_of_columns
+from ledgerfed.tasks.risk.model.units import Design, design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_training
 
 FOLDS: Final = 5
@@ -96,9 +96,9 @@ class Cohort:
         has = np.asarray(member.design.present.any(0))
         if has.all():
             return self
-        return replace(
-            self, design=Design(self.design.X * has[modality_of_columns(basis)], self.design.present & has)
-        )
+        names = {name for name, is_there in zip(basis.modalities, has, strict=True) if is_there}
+        seen = np.array([column.modalities <= names for column in basis.columns])
+        return replace(self, design=Design(self.design.X * seen, self.design.present & has))
 
     def flipped(self) -> Cohort:
         """Return the cohort with every outcome reversed, as a Byzantine member would train on it."""
