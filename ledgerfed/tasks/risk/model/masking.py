@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.data.modalities.encoder import Flags
+from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
 
 
@@ -20,4 +21,15 @@ def masked(design: Design, basis: RiskBasis) -> Design:
         values = design.X[block]
         common = np.median(values, 0)
         X[block] = np.where((values != common).sum(0) < basis.min_events, common, values)
+    if (rare := _at_rare_points(design, basis)).any():
+        # a feature less its products is zero in all other cases, so no column of these may stay
+        others = X[~rare] if not rare.all() else np.zeros_like(X)
+        X[rare] = np.clip(others.mean(0), others.min(0), others.max(0))
     return Design(X, present)
+
+
+def _at_rare_points(design: Design, basis: RiskBasis) -> Flags:
+    """Return the cases [n] at an operating point that only a few have; an unknown regime counts as one."""
+    at = design.X[:, [column.shape is Shape.POINT for column in basis.columns]] != 0
+    at = np.c_[at, ~at.any(1)] if basis.points else at
+    return np.asarray(at[:, at.sum(0) < basis.min_events].any(1))
