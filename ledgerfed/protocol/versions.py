@@ -91,6 +91,8 @@ class Rules:
     (`FederationConfig.is_unanimous`); otherwise it has those of any other, with f = 0, and opens no sums.
     `fits_unlike_columns`: a member of a risk federation may declare a wider limit, and a descent whitens
     correlated columns and tests its convergence; otherwise the founder's limit holds, and it does neither.
+    `fits_unlike_sites`: a member of a risk federation fits its own model in its own units, and keeps the
+    variables of another operating point. No outcome depends on it, only that member's updates and risks.
     """
 
     version: int
@@ -100,6 +102,7 @@ class Rules:
     marks_columns: bool = False
     knows_small_committees: bool = False
     fits_unlike_columns: bool = False
+    fits_unlike_sites: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -121,7 +124,7 @@ RULES_7: Final = Rules(
     knows_small_committees=True,
 )
 """For a configuration of any task that names them (`FederationConfig.rules`)."""
-RULES_8: Final = replace(RULES_7, version=8, fits_unlike_columns=True)
+RULES_8: Final = replace(RULES_7, version=8, fits_unlike_columns=True, fits_unlike_sites=True)
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
 
 
