@@ -185,7 +185,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "tasks.forecast.table_extent": {"tasks.forecast.table_extent": "Seen=TableHistory"},
     "tasks.network.shared_learner": {"tasks.network.shared_learner": "Use=LearnerSession"},
     "tasks.risk.due": {"tasks.risk.due": "Standing=FitStatus standing=fit_status"},
-    "tasks.risk.model.checks": {"compat.python.risk_checks": "outside_ranges"},
+    "tasks.risk.model.checks": {"compat.python.risk_checks": "in_other_units outside_ranges"},
     "tasks.risk.model.founding": {"tasks.risk.model.offers": "BENT MOST_COLUMNS"},
     "tasks.transformer.forecast": {"tasks.transformer.forecast": "keeper=recorder"},
     "tasks.transformer.risk": {"tasks.transformer.risk": "keeper=recorder"},

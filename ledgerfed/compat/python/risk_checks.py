@@ -1,4 +1,4 @@
-"""A released check of a risk model's units.
+"""Released checks of a risk model's units.
 
 Internal: it may change in any release.
 """
@@ -9,12 +9,21 @@ from collections.abc import Iterator, Mapping
 
 from ledgerfed.data.modalities.encoder import Encoded
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.tasks.risk.model.checks import used_in_doubt
+from ledgerfed.tasks.risk.model.checks import Variable
+from ledgerfed.tasks.risk.model.other_units import is_suspected, levels, questions
+
+
+def in_other_units(
+    basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
+) -> dict[Variable, str]:
+    """Return the variables whose values are off by a factor, each with a line that says so."""
+    return {one.variable: next(questions([one], origins)) for one in levels(basis, encoded) if one.is_off}
 
 
 def outside_ranges(
     basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
 ) -> Iterator[str]:
     """Yield a line for each variable that may be in other units, though its public range cannot prove it."""
-    if basis.has_ranges:
-        yield from used_in_doubt(basis, encoded, origins).values()
+    for one in levels(basis, encoded):
+        if is_suspected(one) and not one.is_off:
+            yield from questions([one], origins, "Until then it is used as it is")

@@ -18,6 +18,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.versions import RULES_8, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import shortage
@@ -57,14 +58,16 @@ def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
     return risk_data(source, places)
 
 
-def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:
+def own_cohort(
+    source: Source, places: Places, basis: RiskBasis, work: Work, rules: Rules = RULES_8
+) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
     attributes = own_encoding(basis.encodings)
     own_settings(source).require_known(
         [one.name for one in basis.encodings if one is not attributes or one.name in places]
     )
     return read_cohort(
-        risk_data(source, places), replace(basis, outcome=source.target or basis.outcome), work
+        risk_data(source, places), replace(basis, outcome=source.target or basis.outcome), work, rules
     )
 
 
@@ -98,8 +101,9 @@ class CohortFiles:
         basis: RiskBasis,
         work: Work,
         clock: Callable[[], float] = time.monotonic,
+        rules: Rules = RULES_8,
     ) -> None:
-        self._read_cohort = partial(own_cohort, source, places, basis, work)
+        self._read_cohort = partial(own_cohort, source, places, basis, work, rules)
         self._withdrawn = work.withdrawn
         self._left_out = work.withdrawn()
         self._clock = clock
@@ -140,10 +144,17 @@ class CohortFiles:
 
 
 def told_files(
-    home: Path, source: Source, places: Places, basis: RiskBasis, tell: Reporter, *, hidden: bool = False
+    home: Path,
+    source: Source,
+    places: Places,
+    basis: RiskBasis,
+    tell: Reporter,
+    *,
+    hidden: bool = False,
+    rules: Rules = RULES_8,
 ) -> CohortFiles:
     """Read a member's files for its node, and say once what they hold; `hidden` is for secure sums."""
-    files = CohortFiles(source, places, basis, work_in(home, tell))
+    files = CohortFiles(source, places, basis, work_in(home, tell), rules=rules)
     for line in cohort_in_words(files(), places, basis, hidden=hidden):
         tell.once("table", line)
     return files

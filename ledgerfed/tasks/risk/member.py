@@ -159,7 +159,8 @@ class RiskMember(Withdrawing):
         data = self.data
         work = work_in(self.directory, self.tell)
         # as the node does, so that the same variables count as being in other units
-        return in_units(own_cohort(data.source, data.modalities, self._founding, work), self.basis)
+        read = own_cohort(data.source, data.modalities, self._founding, work, rules_of(self._config))
+        return in_units(read, self.basis)
 
     def manifests(self) -> tuple[Manifest, ...]:
         """Return the manifests of the certified rounds, oldest first."""

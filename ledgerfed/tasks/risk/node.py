@@ -17,6 +17,7 @@ from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.cohort_files import told_files
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.learner import NodeRisk
@@ -30,7 +31,7 @@ BATCHES: Final = "risk batches"
 def learner(site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
     """Read the member's files, and yield what makes its open updates and scores from them."""
     basis = _basis_of(config)
-    files = told_files(site.home, site.source, site.modalities, basis, site.tell)
+    files = told_files(site.home, site.source, site.modalities, basis, site.tell, rules=rules_of(config))
     yield lambda node: NodeRisk(node, basis, files)
 
 
@@ -41,7 +42,15 @@ def summands(site: Site, config: FederationConfig) -> Callable[[NodeContext], Su
     from ledgerfed.tasks.risk.model.descent_task import DescentSums
     from ledgerfed.tasks.risk.model.sum_choice import sums_of, units_of
 
-    files = told_files(site.home, site.source, site.modalities, _basis_of(config), site.tell, hidden=True)
+    files = told_files(
+        site.home,
+        site.source,
+        site.modalities,
+        _basis_of(config),
+        site.tell,
+        hidden=True,
+        rules=rules_of(config),
+    )
     if config.privacy is not None and config.privacy.noise is not None:
         from ledgerfed.tasks.risk.model.noise import require_guarantee
 

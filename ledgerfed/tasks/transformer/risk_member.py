@@ -109,11 +109,13 @@ class TransformerRiskMember(Withdrawing):
         encoded = encode_asked(self.basis.encodings, tables, asked, work, given.keys())
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
         columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
-        checked = checked_values(self.basis, encoded, len(asked), last.ensemble.left_out)
+        checked = checked_values(
+            self.basis, encoded, len(asked), last.ensemble.left_out, last.ensemble.confirmed
+        )
         log = OwnLog({}, has_same_ids=not modalities)
         asked, assumed = with_entry(self.basis, asked, cases, tables, log, (files.id_col, files.time_col))
         frame = with_short_histories(frame.assign(**columns, **checked), self.basis, tables, asked)
-        notes += [*doubts(self.basis, tables, encoded), *assumed, *left_out]
+        notes += [*doubts(self.basis, tables, encoded, last.ensemble.confirmed), *assumed, *left_out]
         return Predictions(traced(frame, last.round, last.model), tuple(notes))
 
     def predict(

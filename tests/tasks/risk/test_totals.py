@@ -19,7 +19,7 @@ from ledgerfed.protocol.risk_basis import Column, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.sums import Sums
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.model.checks import in_other_units, off_by_a_factor, used_in_doubt
+from ledgerfed.tasks.risk.model.checks import off_by_a_factor
 from ledgerfed.tasks.risk.model.cohort import cohort_of
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.founding import basis_of, propose_basis, survey
@@ -192,7 +192,8 @@ def test_a_variable_that_only_may_be_in_other_units_is_named_and_kept():
     labs, origins = found.encoded["labs"], {"labs": "labs.csv"}
     higher = {"labs": replace(labs, values=labs.values * [2.05, 1])}
     wide = replace(basis, columns=(Column("labs", "lactate", "8", "2", coarse=True),))
-    assert not in_other_units(wide, higher, origins)
-    (line,) = used_in_doubt(wide, higher, origins).values()
+    asked = cohort_of(wide, found.outcomes, higher, origins)
+    assert not asked.left_out
+    (line,) = asked.notes
     assert line.startswith("labs.csv: 'lactate' has a median of 16.")
-    assert not [*used_in_doubt(basis, {"labs": labs}, origins)]
+    assert not cohort_of(basis, found.outcomes, {"labs": labs}, origins).notes

@@ -10,10 +10,9 @@ import numpy as np
 
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
-from ledgerfed.data.modalities.other_names import toml_key
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import Column
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, decimal, standardised
 
@@ -24,52 +23,10 @@ LEVELS: Final = frozenset(("", "last", "first", "recent", "initial", "mean", "mi
 FACTOR: Final = 2.0
 FAR: Final = 3.0
 """Other units are suspected where a median is FACTOR times the centre, and beyond FAR scales from it."""
-MOVED: Final = 5.0
-"""Beyond this factor they are suspected whatever the spread, as kelvins are for degrees."""
 NEARLY_PERFECT: Final = 0.998
 FEWEST_UNITS: Final = 10
 """A feature is suspected of giving the outcome away only with so many units in each class."""
 MOST_CHECKED: Final = 20_000
-
-
-def in_other_units(
-    basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
-) -> dict[Variable, str]:
-    """Return the variables whose values and spread are off by a factor, each with a line that says so."""
-    return {variable: line for variable, line, is_moved in _off(basis, encoded, origins) if not is_moved}
-
-
-def used_in_doubt(
-    basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
-) -> dict[Variable, str]:
-    """Return the other variables that are off by a factor, but spread as usual or only by a public range."""
-    as_units = replace(basis, columns=tuple(replace(column, coarse=False) for column in basis.columns))
-    certain = in_other_units(basis, encoded, origins)
-    found = _off(as_units, encoded, origins)
-    return {
-        variable: f"{line}. It is used as it is" for variable, line, _ in found if variable not in certain
-    }
-
-
-def _off(
-    basis: RiskBasis, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
-) -> Iterator[tuple[Variable, str, bool]]:
-    columns = {(c.modality, c.feature): c for c in basis.columns if c.shape is Shape.LINEAR}
-    for name, modality in encoded.items():
-        for k, feature in leading(modality):
-            column, values = columns.get((name, feature.name)), modality.values[:, k]
-            if column is not None and (median := off_by_a_factor(column, values)) is not None:
-                line = (
-                    f"{origins[name]}: {feature.variable!r} has a median of {median:.4g}, and the federation "
-                    f"expects about {usual(column):.4g}; convert it to the federation's unit, or if it has "
-                    f"that, {confirming(feature.variable)}"
-                )
-                yield (name, feature.variable), line, _is_only_moved(column, values, median)
-
-
-def confirming(variable: str) -> str:
-    """Return how a member says that a variable has the federation's unit."""
-    return f"write {toml_key(variable)} = {{unit_confirmed = true}} into the column settings"
 
 
 def leading(modality: Encoded) -> list[tuple[int, Feature]]:
@@ -102,18 +59,6 @@ def off_by_a_factor(column: Column, values: Floats) -> float | None:
     vanishes = column.log_shift is None and abs(expected) > 2 * float(column.scale)
     vanishes = vanishes and bool(np.abs(known).max() < abs(expected) / 10)
     return float(median[0]) if vanishes or abs(standardised(column, median)[0]) > FAR else None
-
-
-def _is_only_moved(column: Column, values: Floats, median: float) -> bool:
-    """Return whether values lie elsewhere with the usual spread, as at another operating point.
-
-    Another unit would scale the spread too. The spread of logarithms cannot tell.
-    """
-    spread = float(np.diff(np.nanquantile(values, [0.16, 0.84]))[0]) / 2
-    factor = median / usual(column) if usual(column) else 0.0
-    if column.log_shift is not None or not (spread > 0 and 1 / MOVED < factor < MOVED and factor != 1):
-        return False
-    return bool(np.log(spread / float(column.scale)) / np.log(factor) < 1 / 2)
 
 
 def usual(column: Column) -> float:

@@ -16,14 +16,16 @@ from ledgerfed.data.modalities.same_ids import merged_note, spellings
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.versions import RULES_8, Rules
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
-from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, leaks, used_in_doubt, without
+from ledgerfed.tasks.risk.model.checks import Variable, leaks, without
+from ledgerfed.tasks.risk.model.confirmed_units import Confirmed, confirmed_ranges
 from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, notes_of, read_tables, settings_of
 from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.one_table import joined_by
+from ledgerfed.tasks.risk.model.other_units import in_wrong_units, is_suspected, levels, questions
 from ledgerfed.tasks.risk.model.row_identity import by_content
-from ledgerfed.tasks.risk.model.site_differences import in_doubtful_units
 from ledgerfed.tasks.risk.model.units import Design, design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_training
 
@@ -37,6 +39,7 @@ class Cohort:
 
     `left_out` are the variables that this member seems to record in other units; they count as missing.
     `recorded` is then the design with them, in which no case depends on another patient's values.
+    `confirmed` are the values whose units the member vouches for, and `rules` those of its federation.
     """
 
     cases: Cases
@@ -46,13 +49,21 @@ class Cohort:
     left_out: frozenset[Variable] = frozenset()
     notes: tuple[str, ...] = ()
     recorded: Design | None = None
+    confirmed: tuple[Confirmed, ...] = ()
+    rules: Rules = RULES_8
 
     def __len__(self) -> int:
         return len(self.y)
 
     def __getitem__(self, chosen: Flags) -> Cohort:
-        parts = self.cases[chosen], self.design[chosen], self.y[chosen], self.followed[chosen]
-        return Cohort(*parts, self.left_out, self.notes, self.recorded and self.recorded[chosen])
+        return replace(
+            self,
+            cases=self.cases[chosen],
+            design=self.design[chosen],
+            y=self.y[chosen],
+            followed=self.followed[chosen],
+            recorded=self.recorded and self.recorded[chosen],
+        )
 
     @property
     def events(self) -> int:
@@ -97,15 +108,18 @@ class Cohort:
         if has.all():
             return self
         names = {name for name, is_there in zip(basis.modalities, has, strict=True) if is_there}
-        seen = np.array([column.modalities <= names for column in basis.columns])
-        return replace(self, design=Design(self.design.X * seen, self.design.present & has))
+        design, seen = self.design, np.array([column.modalities <= names for column in basis.columns])
+        recorded = None if design.recorded is None else np.where(seen, design.recorded, np.nan)
+        return replace(
+            self, design=replace(design, X=design.X * seen, present=design.present & has, recorded=recorded)
+        )
 
     def flipped(self) -> Cohort:
         """Return the cohort with every outcome reversed, as a Byzantine member would train on it."""
         return replace(self, y=1 - self.y)
 
 
-def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Cohort:
+def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK, rules: Rules = RULES_8) -> Cohort:
     """Read and encode a member's sources; InvalidValueError: one cannot be used."""
     data = joined_by(basis, data)
     tables = read_tables(data.modalities, data.id_col, data.time_col, settings=settings_of(basis.encodings))
@@ -123,7 +137,7 @@ def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Coho
     origins = {name: table.origin for name, table in tables.items()}
     if not data.has_ids:
         outcomes = by_content(outcomes, *encoded.values())
-    found = cohort_of(basis, outcomes, encoded, origins, data.confirmed)
+    found = cohort_of(basis, outcomes, encoded, origins, data.confirmed, rules)
     leaking = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
     notes = (*outcomes.notes, *notes_of(encoded), *leaking, *found.notes)
     return replace(found, notes=notes)
@@ -135,21 +149,32 @@ def cohort_of(
     encoded: Mapping[str, Encoded],
     origins: Mapping[str, str],
     confirmed: Collection[str] = (),
+    rules: Rules = RULES_8,
 ) -> Cohort:
     """Return the cohort of one member's encoded cases; `origins` name its tables in notes.
 
     No unit is doubted of the variables that the member has `confirmed`.
     """
     known = {(name, one.variable) for name in encoded for one in encoded[name].features}
-    asked = without(encoded, {variable for variable in known if plain(variable[1]) in confirmed})
-    off = in_other_units(basis, asked, origins)
-    design = design_of(basis, without(encoded, off.keys()), len(outcomes.y))
-    notes = [f"{doubt}. Until then it counts as missing here" for doubt in off.values()]
-    notes += (doubted := used_in_doubt(basis, asked, origins)).values()
-    notes += in_doubtful_units(basis, asked, origins, outcomes.cases.units, {*off, *doubted})
+    vouched = {variable for variable in known if plain(variable[1]) in confirmed}
+    asked = levels(basis, without(encoded, vouched), outcomes.cases.units)
+    wrong = in_wrong_units(asked) if rules.fits_unlike_sites else [one for one in asked if one.is_off]
+    left_out = frozenset(one.variable for one in wrong)
+    used = [one for one in asked if one.variable not in left_out and is_suspected(one)]
+    notes = [
+        *questions(wrong, origins, "Until then it counts as missing here"),
+        *questions(used, origins, "Until then it is used as it is"),
+    ]
     if merged := merged_note(outcomes.cases.units, "patient or machine"):
         notes.append(f"{outcomes.origin}: {merged}")
-    recorded = design_of(basis, encoded, len(outcomes.y)) if off else None
     return Cohort(
-        outcomes.cases, design, outcomes.y, outcomes.followed, frozenset(off), tuple(notes), recorded
+        cases=outcomes.cases,
+        design=design_of(basis, without(encoded, left_out), len(outcomes.y)),
+        y=outcomes.y,
+        followed=outcomes.followed,
+        left_out=left_out,
+        notes=tuple(notes),
+        recorded=design_of(basis, encoded, len(outcomes.y)) if left_out else None,
+        confirmed=confirmed_ranges(encoded, vouched),
+        rules=rules,
     )

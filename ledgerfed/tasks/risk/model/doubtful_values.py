@@ -6,6 +6,7 @@ The range is RANGE scales to both sides of a column's centre. Rules:
 - a variable is judged by the statistics that are values of it, and named once. Changes and spreads have long
   tails, so they are judged only where it has no others, and only by FAR_OUT. So are scores;
 - a public range is right only within a factor of two, so a value must be twice as far out;
+- a value that the member has confirmed is not doubtful (`risk.model.confirmed_units`);
 - a value that the model cuts although it is not doubtful is named apart, so that doubts stay rare.
 
 Internal: it may change in any release.
@@ -24,6 +25,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.model.checks import FACTOR, LEVELS, Variable, usual
+from ledgerfed.tasks.risk.model.confirmed_units import Confirmed, unconfirmed
 from ledgerfed.tasks.risk.model.units import standardised
 
 RANGE: Final = 4.0
@@ -50,7 +52,11 @@ class _Checked:
 
 
 def checked_values(
-    basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int, left_out: Collection[Variable] = ()
+    basis: RiskBasis,
+    encoded: Mapping[str, Encoded],
+    cases: int,
+    left_out: Collection[Variable] = (),
+    confirmed: Collection[Confirmed] = (),
 ) -> dict[str, list[str]]:
     """Return the columns `doubts` and `clipped`, with a text for each case that is empty if all is well.
 
@@ -59,8 +65,9 @@ def checked_values(
     """
     said: list[list[str]] = [[] for _ in range(cases)]
     clipped: list[list[str]] = [[] for _ in range(cases)]
+    asked = _by_variable(basis, unconfirmed(encoded, confirmed))
     for variable, features in _by_variable(basis, encoded).items():
-        ranged = [one for one in features if one.has_range]
+        ranged = [one for one in asked[variable] if one.has_range]
         judged, named = [one for one in ranged if one.is_level] or ranged, np.zeros(cases, np.bool_)
         for one in judged:
             found = ~np.isnan(one.values) if variable in left_out else _doubtful(one, judged)

@@ -23,8 +23,9 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
-from ledgerfed.tasks.risk.model.checks import Variable, in_other_units, without
+from ledgerfed.tasks.risk.model.checks import Variable, without
 from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.data import (
     Tables,
     encode_asked,
@@ -38,6 +39,7 @@ from ledgerfed.tasks.risk.model.imputation import completed, patterns
 from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
 from ledgerfed.tasks.risk.model.one_table import as_asked
+from ledgerfed.tasks.risk.model.other_units import in_wrong_units, levels, questions
 from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.reasons import reasons
@@ -82,6 +84,7 @@ class Predictor:
     own_part: Floats
     covariance: Floats | None
     left_out: frozenset[Variable] = frozenset()
+    confirmed: tuple[Confirmed, ...] = ()
 
     @classmethod
     def of(
@@ -119,6 +122,7 @@ class Predictor:
             own_part=share * local.theta,
             covariance=covariance if has_intervals else None,
             left_out=own.left_out,
+            confirmed=own.confirmed,
         )
 
     @property
@@ -150,7 +154,7 @@ class Predictor:
         encoded = encode_asked(self.basis.encodings, tables, found, work, modalities.keys())
         found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
         columns = self.columns(encoded, len(found), level, found.since_entry)
-        notes = (*doubts(self.basis, tables, encoded), *assumed, *left_out, *self.notes)
+        notes = (*doubts(self.basis, tables, encoded, self.confirmed), *assumed, *left_out, *self.notes)
         return Predictions(with_short_histories(frame.assign(**columns), self.basis, tables, found), notes)
 
     def columns(
@@ -163,7 +167,7 @@ class Predictor:
         values that are far from the model's range, and what was done with them; `clipped` names the others
         that were cut. `since_entry` [n] is in horizons; without it, all cases are at entry.
         """
-        checked = checked_values(self.basis, encoded, cases, self.left_out)
+        checked = checked_values(self.basis, encoded, cases, self.left_out, self.confirmed)
         basis, encoded = self.basis, without(encoded, self.left_out)
         design = design_of(basis, encoded, cases)
         terms, baseline = self._terms(design)
@@ -258,10 +262,16 @@ def asked_cases(
     return tables, found, frame
 
 
-def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
+def doubts(
+    basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded], confirmed: Collection[Confirmed] = ()
+) -> tuple[str, ...]:
     """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
     origins = {name: table.origin for name, table in tables.items()}
-    notes = [*notes_of(encoded), *in_other_units(basis, encoded, origins).values()]
+    found = levels(basis, encoded)
+    wrong = in_wrong_units(
+        [one for one in found if not any(c.has(one.column, one.median) for c in confirmed)]
+    )
+    notes = [*notes_of(encoded), *questions(wrong, origins)]
     has_data = np.any([modality.present for modality in encoded.values()], 0)
     notes += [
         f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all are predicted "

@@ -1,6 +1,4 @@
-"""Names a site that may use another unit, name or code. Its patients may just differ, so nothing changes.
-
-`risk.model.checks` has the units that differ so much that a variable is left out.
+"""Names a simulation's site that may use another name or code. It may just differ, so nothing changes.
 
 Internal: it may change in any release.
 """
@@ -8,76 +6,15 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping
-from typing import Final
+from collections.abc import Iterator, Mapping
 
 import numpy as np
 
-from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale, Texts
+from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.other_names import renaming, similar_name, toml_key
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
-from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, confirming, leading, usual
-from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, standardised
-
-LEAST_FACTOR: Final = 1.2
-APART: Final = 1.5
-"""So many scales from the centre, a median is doubtful if the spread differs by the same factor."""
-FAR_APART: Final = 2.25
-"""From here on it is doubtful whatever the spread; beside a public range, from FAR on."""
-_SAME: Final = 1.3
-"""Up to this ratio, two sites' spreads are alike."""
-_ERRORS: Final = 3.0
-"""The standard errors by which a median must lie beyond that."""
-
-
-def in_doubtful_units(
-    basis: RiskBasis,
-    encoded: Mapping[str, Encoded],
-    origins: Mapping[str, str],
-    units: Texts,
-    named: Collection[Variable],
-) -> Iterator[str]:
-    """Yield a line for each variable of one member that looks like the federation's times a factor.
-
-    `units` [n] are those of the cases, and variables that are `named` already are passed over.
-    """
-    columns = {(c.modality, c.feature): c for c in basis.columns if c.shape is Shape.LINEAR}
-    for name, modality in encoded.items():
-        for k, feature in leading(modality):
-            column, values = columns.get((name, feature.name)), modality.values[:, k]
-            if column is None or (name, feature.variable) in named:
-                continue
-            known = ~np.isnan(values)
-            if factor := _factor(column, values[known], len({*units[known]})):
-                yield (
-                    f"{origins[name]}: {feature.variable!r} has a median of {np.median(values[known]):.4g}, "
-                    f"and the federation expects about {usual(column):.4g}. It is used as it is; if its unit "
-                    f"is another, convert it in the column settings: {toml_key(feature.variable)} = "
-                    f"{{factor = F}}, with the units' exact F, here about {1 / factor:.2g}. If it is "
-                    f"not, {confirming(feature.variable)}"
-                )
-
-
-def _factor(column: Column, values: Floats, units: int) -> float | None:
-    """Return the factor by which values [n] of so many units seem to be off; None if they do not."""
-    if units < FEWEST_UNITS or len(np.unique(values)) < FEWEST_VALUES or not (expected := usual(column)):
-        return None
-    factor = float(np.median(values)) / expected
-    if factor <= 0 or 1 / LEAST_FACTOR < factor < LEAST_FACTOR:
-        return None
-    own, converted = standardised(column, values), standardised(column, values / factor)
-    low, median, high = np.quantile(own, [0.16, 0.5, 0.84])
-    spread = float(high - low) / 2
-    distance = abs(median) - _ERRORS * 1.25 * spread / np.sqrt(units)
-    if column.coarse or distance > FAR_APART:
-        return factor if distance > (FAR if column.coarse else FAR_APART) else None
-    if column.log_shift is not None:  # a factor leaves the spread of logarithms as it is
-        return factor if distance > APART and 1 / APART < spread < APART else None
-    after = float(np.diff(np.quantile(converted, [0.16, 0.84]))[0]) / 2
-    fits_better = spread > 0 and abs(np.log(after)) < max(abs(np.log(spread)), np.log(_SAME))
-    return factor if distance > APART and fits_better else None
+from ledgerfed.tasks.risk.model.checks import FEWEST_UNITS, leading
 
 
 def under_other_names(

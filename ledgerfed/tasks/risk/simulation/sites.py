@@ -23,6 +23,7 @@ from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort, cohort_of
+from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.data import (
     RiskData,
     Tables,
@@ -77,6 +78,11 @@ class Sites:
     settings: OwnSettings = field(default_factory=OwnSettings)
     kept: KeptTables = field(default_factory=KeptTables)
 
+    @property
+    def confirmed(self) -> list[Confirmed]:
+        """The values whose units any member has confirmed."""
+        return [one for cohort in self.cohorts.values() for one in cohort.confirmed]
+
     def tested(
         self, outcomes: Data, modalities: Mapping[str, Data] | None
     ) -> tuple[Tables, Outcomes, dict[str, Encoded]]:
@@ -106,7 +112,7 @@ class Sites:
         )
         encoded = self._features(tables, found.cases, found.members, modalities or ())
         seen = self._seen(found) if data.has_ids else ()
-        warn((*found.notes, *doubts(basis, tables, encoded), *seen))
+        warn((*found.notes, *doubts(basis, tables, encoded, self.confirmed), *seen))
         return tables, found, encoded
 
     @property

@@ -18,6 +18,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.confirmed_units import Confirmed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import fit_alone
 from ledgerfed.tasks.risk.model.measuring import Measured
@@ -53,6 +54,7 @@ class Ensemble:
     held_linear: Floats | None = None
     by_unit: bool = True
     left_out: frozenset[Variable] = frozenset()
+    confirmed: tuple[Confirmed, ...] = ()
 
     @classmethod
     def of(cls, own: Examples, vector: Vector) -> Ensemble:
@@ -61,7 +63,9 @@ class Ensemble:
         basis, held = network.linear, held_out(cohort)
         local, test = fit_alone(cohort, basis), own[held]
         if not held.any():
-            return cls(network, vector, 0.0, theta=local.theta, left_out=cohort.left_out)
+            return cls(
+                network, vector, 0.0, theta=local.theta, left_out=cohort.left_out, confirmed=cohort.confirmed
+            )
         rows, made = test.cohort.rows(basis), network.log_odds(vector, test.inputs)
         linear = local.held_out[held]
         if cohort.units < 2:  # cross-validation by patient has no folds
@@ -70,7 +74,9 @@ class Ensemble:
         slope, offset = _calibration(test.cohort, rows, made, effect)
         losses = [rows.losses(w * (slope * made + offset) + (1 - w) * linear).sum() / effect for w in SHARES]
         found = _posterior_mean(SHARES, np.array(losses)), slope, offset, local.theta
-        return cls(network, vector, *found, test, linear, is_by_unit(cohort, held), cohort.left_out)
+        return cls(
+            network, vector, *found, test, linear, is_by_unit(cohort, held), cohort.left_out, cohort.confirmed
+        )
 
     def risks(self, design: Design, waveforms: Inputs) -> dict[str, Floats]:
         """Return the risks [n] by model; those of the linear one are NaN without a member."""

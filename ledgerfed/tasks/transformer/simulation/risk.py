@@ -249,7 +249,7 @@ class RiskTransformerSimulation:
         sites = self._sites
         parts = []
         tables, asked, encoded, members, frame = sites.encoded(cases, modalities)
-        warn(doubts(sites.basis, tables, encoded))
+        warn(doubts(sites.basis, tables, encoded, sites.confirmed))
         with sites.progress.work() as work:
             waveforms = self.network.waveforms(tables, asked, work)
         for member, chosen in sites.by_member(members, len(frame)):
@@ -258,7 +258,7 @@ class RiskTransformerSimulation:
             count = int(chosen.sum())
             design = design_of(sites.basis, without(own, ensemble.left_out), count)
             columns = ensemble.columns(design, selected(waveforms, chosen))
-            checked = checked_values(sites.basis, own, count, ensemble.left_out)
+            checked = checked_values(sites.basis, own, count, ensemble.left_out, ensemble.confirmed)
             parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)).assign(**checked))
         if members is not None:
             frame = frame.assign(**{sites.member_col: members})

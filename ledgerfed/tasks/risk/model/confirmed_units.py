@@ -1,0 +1,61 @@
+"""The values that a member vouches for when it confirms a variable's unit: those like its training cases'.
+
+They raise no doubt in a prediction. Any other value of that variable is checked as usual.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from ledgerfed.data.modalities.encoder import Encoded
+from ledgerfed.protocol.risk_basis import Column
+from ledgerfed.tasks.risk.model.checks import Variable
+from ledgerfed.tasks.risk.model.units import TAIL
+
+
+@dataclass(frozen=True, slots=True)
+class Confirmed:
+    """The range in which a member has confirmed the values of a feature."""
+
+    modality: str
+    feature: str
+    low: float
+    high: float
+
+    def has(self, column: Column, value: float) -> bool:
+        """Return whether a column's value is confirmed by this range."""
+        is_same = (column.modality, column.feature) == (self.modality, self.feature)
+        return is_same and self.low <= value <= self.high
+
+
+def confirmed_ranges(
+    encoded: Mapping[str, Encoded], variables: Collection[Variable]
+) -> tuple[Confirmed, ...]:
+    """Return the range of each feature of these variables, widened by its width to both sides."""
+    found = []
+    for name, modality in encoded.items():
+        for feature, values in zip(modality.features, modality.values.T, strict=True):
+            if (name, feature.variable) in variables and not np.isnan(values).all():
+                low, high = np.nanquantile(values, [TAIL, 1 - TAIL]).tolist()
+                width = max(high - low, abs(low + high) / 10)  # a few machines may all run at one setting
+                found.append(Confirmed(name, feature.name, low - width, high + width))
+    return tuple(found)
+
+
+def unconfirmed(encoded: Mapping[str, Encoded], ranges: Iterable[Confirmed]) -> Mapping[str, Encoded]:
+    """Return the encodings with the values in these ranges unknown."""
+    found = dict(encoded)
+    for one in ranges:
+        if (modality := found.get(one.modality)) is None:
+            continue
+        if modality is encoded[one.modality]:
+            modality = found[one.modality] = replace(modality, values=modality.values.copy())
+        for feature, values in zip(modality.features, modality.values.T, strict=True):
+            if feature.name == one.feature:
+                values[(one.low <= values) & (values <= one.high)] = np.nan
+    return found
