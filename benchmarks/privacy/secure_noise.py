@@ -26,7 +26,7 @@ from ledgerfed.data.metrics import auroc, log_loss
 from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.data.modalities.outcomes import read_cases
 from ledgerfed.tasks.risk.model.data import encode_asked, read_tables
-from ledgerfed.tasks.risk.model.local import fit_alone
+from ledgerfed.tasks.risk.model.local import own_model
 from ledgerfed.tasks.risk.model.predict import Predictor
 from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
@@ -40,7 +40,7 @@ def measured(scenario: data.Scenario, draws: int) -> Iterator[tuple[str, str, fl
     fed, truth = trained(scenario, epsilon=EPSILONS[0]), scenario.test.y.to_numpy(float)
     tables, cases = read_tables(scenario.modalities, "unique_id", "ds"), read_cases(scenario.test)[0]
     encoded = encode_asked(fed.basis.encodings, tables, cases, Work())
-    own = {name: fit_alone(cohort, fed.basis) for name, cohort in fed.trained.cohorts.items()}
+    own = {name: own_model(cohort, fed.basis) for name, cohort in fed.trained.cohorts.items()}
 
     def of(name: str, run: RiskFederation) -> Iterator[tuple[str, str, float, float]]:
         design, shared = (

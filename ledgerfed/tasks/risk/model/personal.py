@@ -18,7 +18,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows, risk_of
-from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.measuring import Measured
 from ledgerfed.tasks.risk.model.newton import SITE_VARIANCE
 from ledgerfed.tasks.risk.model.own_information import as_member_sees, assumed_fit
@@ -28,12 +28,15 @@ from ledgerfed.tasks.risk.model.validation import held_out
 if TYPE_CHECKING:
     import pandas as pd
 
-FEWEST_UNITS: Final = 10
-"""The own model is blended in only with so many units to hold out."""
 SHARES: Final = np.linspace(0, 1, 11)
-ENOUGH_EVENTS: Final = 150.0
-"""With n events, the prior odds of blending at all are exp(-ENOUGH_EVENTS / n): on a few events, an
+PRIOR: Final = (1.1 - SHARES[1:]) ** 4
+"""The prior weights of the shares above zero. Held-out cases are of the same period as the others, so they
+cannot show that the global model, which has seen more, stands a drift better."""
+ENOUGH_EVENTS: Final = 45.0
+"""With n events, the prior odds of blending at all are exp(-(ENOUGH_EVENTS / n)²): on a few events, an
 overconfident own model wins a cross-validation by luck, and then costs far more than it could gain."""
+EARLIER_EVENTS, EARLIER_UNITS = 150.0, 10
+"""Under earlier rules those odds are exp(-EARLIER_EVENTS / n), and zero with fewer units than these."""
 DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
 
@@ -65,12 +68,37 @@ def blend(
     def mixed(share: float) -> Floats:
         return (1 - share) * (federated + offset) + share * local.held_out
 
-    losses = np.array([rows.losses(mixed(share)).sum() for share in SHARES]) / design_effect
-    events = max(1, min(cohort.events, len(cohort) - cohort.events))
-    losses[1:] += ENOUGH_EVENTS / events + np.log(len(SHARES) - 1)
-    posterior = np.exp(losses.min() - losses)
-    share = float(posterior @ SHARES / posterior.sum()) if cohort.units >= FEWEST_UNITS else 0.0
+    losses = np.array([rows.losses(mixed(share)) for share in SHARES])
+    share = _share(cohort, losses, design_effect)
     return Blend(share, offset, variance, mixed(share))
+
+
+def _share(cohort: Cohort, losses: Floats, design_effect: float) -> float:
+    """Return the posterior mean of the own model's share, from the held-out `losses` [SHARES, n]."""
+    events = max(1, min(cohort.events, len(cohort) - cohort.events))
+    if cohort.rules.fits_unlike_sites:
+        fewest, against, prior = 2, (ENOUGH_EVENTS / events) ** 2, PRIOR
+        design_effect = _design_effect(cohort, losses[0] - losses[-1], design_effect)
+    else:
+        fewest, against, prior = EARLIER_UNITS, EARLIER_EVENTS / events, np.ones(len(PRIOR))
+    if cohort.units < fewest:
+        return 0.0
+    totals = losses.sum(1) / design_effect + np.r_[0, against + np.log(prior.sum() / prior)]
+    posterior = np.exp(totals.min() - totals)
+    return float(posterior @ SHARES / posterior.sum())
+
+
+def _design_effect(cohort: Cohort, gains: Floats, shared: float) -> float:
+    """Return the design effect of a member's `gains` [n]: the geometric mean of its own and the `shared` one.
+
+    A few units estimate their own poorly. The shared one is too large where members differ, since all cases
+    of a member then err alike under the global model.
+    """
+    if not 1 < cohort.units < len(cohort):
+        return shared
+    centred = gains - gains.mean()
+    between = float(np.sum(np.bincount(cohort.unit, centred) ** 2)) * cohort.units / (cohort.units - 1)
+    return float(np.sqrt(shared * max(1.0, between / max(float(centred @ centred), 1e-300))))
 
 
 def own_comparison(
@@ -82,7 +110,7 @@ def own_comparison(
     """
     import pandas as pd
 
-    local = fit_alone(cohort, basis)
+    local = own_model(cohort, basis)
     fit = fit or assumed_fit(basis, model, cohort, weight)
     shared = in_floats(model) if fit is None else as_member_sees(basis, model, fit, cohort)
     federated = blend(cohort, basis, shared, local, weight, 1.0).held_out

@@ -37,7 +37,7 @@ from ledgerfed.tasks.risk.model.data import (
 from ledgerfed.tasks.risk.model.doubtful_values import checked_values
 from ledgerfed.tasks.risk.model.imputation import completed, patterns
 from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
-from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.one_table import as_asked
 from ledgerfed.tasks.risk.model.other_units import in_wrong_units, levels, questions
 from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees
@@ -74,8 +74,8 @@ class Predictor:
     """The global model, or a member's blend of it with its own (`risk.model.personal`).
 
     The log odds are those of `shared_part` [d] on features that the global model has completed, plus those
-    of `own_part` [d] on the features as they are. `covariance` [d, d] is that of their sum; it is None if
-    the model has no precision, and the member too few cases to estimate it.
+    of `own_part` [d] on the columns of the `local` model. `covariance` and `own_covariance` [d, d] are
+    theirs; the first is None if the model has no precision, and the member too few cases to estimate it.
     """
 
     basis: RiskBasis
@@ -85,6 +85,8 @@ class Predictor:
     covariance: Floats | None
     left_out: frozenset[Variable] = frozenset()
     confirmed: tuple[Confirmed, ...] = ()
+    local: LocalFit | None = None
+    own_covariance: Floats | None = None
 
     @classmethod
     def of(
@@ -106,14 +108,14 @@ class Predictor:
             certified = effect * shared.covariance if has_precision else None
             return cls(basis, shared, shared.theta, np.zeros(basis.width), certified)
         shared = as_member_sees(basis, model, fit, own)
-        local, rows = local or fit_alone(own, basis), own.rows(basis)
+        local = local or own_model(own, basis)
+        rows = own.rows(basis, local.columns(own.design))
         mixed = blend(own, basis, shared, local, weight, effect)
         share = mixed.share
         theta, covariance = shared.theta.copy(), (1 - share**2) * effect * shared.covariance
         theta[-1] += mixed.offset
         covariance[-1, -1] += (1 - share) ** 2 * mixed.variance
         precision = rows.information(rows.residuals(rows.log_odds(local.theta))[1])
-        covariance += share**2 * effect * np.linalg.inv(precision + np.diag(rows.penalty(local.ridge)))
         has_intervals = has_precision or len(own) >= FEWEST_CASES
         return cls(
             basis=basis,
@@ -123,6 +125,8 @@ class Predictor:
             covariance=covariance if has_intervals else None,
             left_out=own.left_out,
             confirmed=own.confirmed,
+            local=local,
+            own_covariance=share**2 * effect * np.linalg.inv(precision + np.diag(rows.penalty(local.ridge))),
         )
 
     @property
@@ -180,7 +184,7 @@ class Predictor:
             hazards = expit(log_odds) + np.finfo(float).tiny
             X = np.c_[X, np.einsum("nk,nkq->nq", hazards / hazards.sum(1)[:, None], of_time)]
             baseline = log_odds[:, 0] - terms.sum(1)
-        lower, upper = self._interval(X, log_odds, level)
+        lower, upper = self._interval(X, design, log_odds, level)
         owner = modality_of_columns(basis)
         return {
             "risk": risk_of(log_odds),
@@ -200,12 +204,17 @@ class Predictor:
         of_time = intercept_terms(self.basis, since_entry, len(design.X))
         return risk_of(self._log_odds(*self._terms(design), of_time))
 
-    def _interval(self, X: Floats, log_odds: Floats, level: float) -> tuple[Floats, Floats]:
+    def _interval(self, X: Floats, design: Design, log_odds: Floats, level: float) -> tuple[Floats, Floats]:
         """Return the risks' bounds [n] for the terms X [n, d] of their log odds; NaN without a covariance."""
         width = normal_quantile(level)
         if self.covariance is None:
             return np.full(len(X), np.nan), np.full(len(X), np.nan)
-        half = width * np.sqrt(np.maximum(np.sum(X @ self.covariance * X, 1), 0))[:, None]
+        variance = np.sum(X @ self.covariance * X, 1)
+        if self.local is not None and self.own_covariance is not None:
+            if self.local.units is not None:
+                X = np.c_[self.local.columns(design), X[:, len(self.basis.columns) :]]
+            variance += np.sum(X @ self.own_covariance * X, 1)
+        half = width * np.sqrt(np.maximum(variance, 0))[:, None]
         return risk_of(log_odds - half), risk_of(log_odds + half)
 
     def _log_odds(self, terms: Floats, baseline: Floats, of_time: Floats | None) -> Floats:
@@ -218,7 +227,9 @@ class Predictor:
         The part of a modality that is filled in goes to the columns that it is filled in from.
         """
         features, theta = len(self.basis.columns), self.shared_part + self.own_part
-        terms, baseline = design.X * theta[:features], np.full(len(design.X), theta[-1])
+        own = design.X if self.local is None else self.local.columns(design)
+        terms = design.X * self.shared_part[:features] + own * self.own_part[:features]
+        baseline = np.full(len(design.X), theta[-1])
         for pattern in patterns(design, self.basis, self.shared.cross_products):
             filled, known = (
                 self.shared_part[:features][pattern.missing],

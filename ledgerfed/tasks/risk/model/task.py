@@ -25,7 +25,7 @@ from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import column_marks
 from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.imputation import completed
-from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.masking import masked
 from ledgerfed.tasks.risk.model.newton import newton_step, square_root
 from ledgerfed.tasks.risk.model.own_limit import widened
@@ -100,7 +100,7 @@ class RiskTask:
     @cached_property
     def local(self) -> LocalFit:
         """The member's own model."""
-        return fit_alone(self._sendable(), self.basis)
+        return own_model(self._sendable(), self.basis)
 
     @cached_property
     def _masked(self) -> Design:

@@ -26,7 +26,7 @@ from ledgerfed.tasks.risk.model.descent_task import DescentSums
 from ledgerfed.tasks.risk.model.disclosure import shortage
 from ledgerfed.tasks.risk.model.imputation import completed
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of
-from ledgerfed.tasks.risk.model.local import LocalFit, fit_alone
+from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.noise_task import NoisySums
 from ledgerfed.tasks.risk.model.own_information import own_covariance
@@ -161,7 +161,7 @@ class RiskFederation:
 
     def risks(self, member: str, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [MODELS, n] that a member would give these cases."""
-        pooled = self._pooled
+        pooled, local = self._pooled, self._local(member)
         cases = len(design.X)
         parts = self.basis.parts
         terms = intercept_terms(self.basis, since_entry, cases)
@@ -172,7 +172,7 @@ class RiskFederation:
         central = linear(completed(design, self.basis, pooled.precision), pooled.theta)
         return np.array(
             [
-                linear(design.X, self._local(member).theta),
+                linear(local.columns(design), local.theta),
                 self.predictor(member).risk(design, since_entry),
                 central,
             ]
@@ -187,7 +187,7 @@ class RiskFederation:
         cohort = self.cohorts[member]
         task = self.tasks[member]
         is_same = task.cohort is cohort and not shortage(cohort, self.basis)
-        return task.local if is_same else fit_alone(cohort, self.basis)
+        return task.local if is_same else own_model(cohort, self.basis)
 
     @cached_property
     def _pooled(self) -> SharedModel:
