@@ -4,10 +4,11 @@ Rules:
 - a variable is suspected if its median is off by a factor, and too far away for other patients. Most stay in
   use, since the member may run at another operating point;
 - one that is off by a factor of two (`checks.off_by_a_factor`) counts as missing if the factor is GROSS, or
-  if another temperature scale explains its median and its spread;
-- so does one whose spread is off by a like factor, unless WITNESSES other variables lie apart for each such
-  one. Another unit moves one variable, and another operating point moves many. They do not excuse a median
-  that another temperature scale explains.
+  if another temperature scale brings its median CLOSER times nearer to the centre. Where a public range
+  leaves it open whether it is off, the factor must be twice GROSS;
+- it also counts as missing if its spread is off by a like factor, unless WITNESSES other variables lie apart
+  for each one that is off: another unit moves one variable, and another operating point many. They do not
+  excuse a median that another temperature scale brings half as much nearer.
 
 Internal: it may change in any release.
 """
@@ -31,6 +32,7 @@ from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, standardised
 
 GROSS: Final = 5.0
 WITNESSES: Final = 2
+CLOSER: Final = 10.0
 TEMPERATURES: Final = ((1 / 1.8, -32 / 1.8), (1.8, 32.0), (1.0, -273.15), (1.0, 273.15))
 """The factors and offsets between degrees Celsius and degrees Fahrenheit or kelvins."""
 LEAST_FACTOR: Final = 1.2
@@ -68,6 +70,16 @@ class Level:
         """Whether the median is off by a factor of two, and far from the centre."""
         return off_by_a_factor(self.column, self.values) is not None
 
+    @cached_property
+    def may_be_off(self) -> bool:
+        """Whether it is off, or would be if a public range were the exact centre and scale."""
+        return self.is_off or off_by_a_factor(replace(self.column, coarse=False), self.values) is not None
+
+    @cached_property
+    def as_temperature(self) -> tuple[float, float, float]:
+        """How many times nearer the best of TEMPERATURES brings the median, with its factor and offset."""
+        return max((self.placed()[0] / max(1.0, self.placed(*one)[0]), *one) for one in TEMPERATURES)
+
     def placed(self, factor: float = 1.0, offset: float = 0.0) -> tuple[float, float]:
         """Return the median's distance from the centre, and the spread, in scales after a conversion."""
         converted = standardised(self.column, self.values * factor + offset)
@@ -95,18 +107,20 @@ def in_wrong_units(found: Sequence[Level]) -> list[Level]:
     has_moved = apart >= WITNESSES * len(off)
 
     def is_wrong(one: Level) -> bool:
-        if not 1 / GROSS < one.factor < GROSS or _temperature(one):
+        gross = GROSS if one.is_off else 2 * GROSS
+        if not 1 / gross < one.factor < gross:
             return True
-        converted = ((one.median * factor + offset) / usual(one.column) for factor, offset in TEMPERATURES)
-        return _is_scaled(one) and (not has_moved or any(1 / _SAME < ratio < _SAME for ratio in converted))
+        nearer = one.as_temperature[0]
+        return one.is_off and (
+            nearer > CLOSER or (_is_scaled(one) and (not has_moved or nearer > CLOSER / 2))
+        )
 
-    return [*filter(is_wrong, off)]
+    return [one for one in found if one.may_be_off and is_wrong(one)]
 
 
 def is_suspected(one: Level) -> bool:
     """Return whether a member should say if a variable has the federation's unit."""
-    is_far = one.is_off or off_by_a_factor(replace(one.column, coarse=False), one.values) is not None
-    return is_far or _has_small_factor(one)
+    return one.may_be_off or _has_small_factor(one)
 
 
 def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: str = "") -> Iterator[str]:
@@ -130,21 +144,12 @@ def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: 
 
 def _conversion(one: Level) -> str:
     key = toml_key(one.variable[1])
-    if found := _temperature(one):
-        return f", if it is a temperature by {key} = {{factor = {found[0]:.5g}, offset = {found[1]:.5g}}}"
+    nearer, factor, offset = one.as_temperature
+    if nearer > CLOSER / 2:
+        return f", if it is a temperature by {key} = {{factor = {factor:.5g}, offset = {offset:.5g}}}"
     if one.factor <= 0:
         return ""
     return f" by {key} = {{factor = F}}, with the units' exact F, here about {1 / one.factor:.2g}"
-
-
-def _temperature(one: Level) -> tuple[float, float] | None:
-    """Return the factor and offset of a temperature scale that give the usual centre and spread."""
-    within = 2 * APART if one.column.coarse else APART
-    for conversion in TEMPERATURES:
-        distance, spread = one.placed(*conversion)
-        if distance < within and 1 / within < spread < within:
-            return conversion
-    return None
 
 
 def _is_scaled(one: Level) -> bool:
