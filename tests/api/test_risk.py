@@ -256,6 +256,19 @@ def test_only_the_member_and_its_readers_get_risks(new_clinic):
     assert "/risks" not in clinic.stranger.get("/").text
 
 
+@pytest.mark.slow
+def test_a_confirmed_unit_ends_notes_and_doubts_in_rest_and_in_python(new_clinic):
+    def said() -> list[str]:
+        answer, found = clinic.home.get("/v1/risks").json(), lf.open(clinic.directory).predictions()
+        return [str(answer["notes"]), str([one["doubts"] for one in answer["items"]]), str(found.notes)]
+
+    clinic = new_clinic()
+    LABS.assign(lactate=20 * LABS.lactate).to_csv(clinic.directory / "labs.csv", index=False)
+    assert all("lactate" in text for text in said())
+    (clinic.directory / "outcomes.columns.toml").write_text("labs.lactate.unit_confirmed = true")
+    assert not any("lactate" in text for text in said())
+
+
 def test_posted_rows_get_the_risk_of_the_same_rows_in_files_and_are_not_stored(clinic):
     def files() -> dict[Path, bytes]:
         found = (path for path in clinic.directory.rglob("*") if path.is_file())

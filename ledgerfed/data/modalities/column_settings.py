@@ -129,7 +129,8 @@ def _changed(settings: ColumnSettings, whose: str, rows: Rows | None, source: So
                 )
         elif not _changed_in_rows(source, frame, name, one, chosen):
             said = "no such column or variable is here, so nothing is changed"
-        notes.append(f"{place}, by the settings in {whose}: {said}")
+        if said:
+            notes.append(f"{place}, by the settings in {whose}: {said}")
     for name, cells in moved:
         _move(replace(source, frame=frame), name, cells, chosen)
     if not kept.any():
@@ -236,13 +237,13 @@ def _move(target: Source, name: str, cells: pd.Series, chosen: Flags) -> None:
 
 
 def _in_words(setting: ColumnSetting) -> str:
+    """Return what a setting changes; nothing if it only confirms a unit, as every prediction would warn."""
     said = [
         *(f"{written!r} read as {read!r}" for written, read in setting.values),
         *([f"{', '.join(map(label, setting.missing))} left out as missing"] if setting.missing else []),
         *([f"multiplied by {setting.factor:g}"] if setting.factor != 1 else []),
         *([f"{setting.offset:g} added"] if setting.offset else []),
         *([f"read as {setting.name!r}"] if setting.name else []),
-        *(["its unit is confirmed"] if setting.unit_confirmed else []),
         *([f"only rows with {listed(setting.keep)} or none"] if setting.keep else []),
     ]
-    return "; ".join(said) or "unchanged"
+    return "; ".join(said) or ("" if setting.unit_confirmed else "unchanged")

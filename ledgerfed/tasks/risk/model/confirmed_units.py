@@ -13,9 +13,10 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import Column
 from ledgerfed.tasks.risk.model.checks import Variable
-from ledgerfed.tasks.risk.model.units import TAIL
+from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, TAIL
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,14 +37,12 @@ class Confirmed:
 def confirmed_ranges(
     encoded: Mapping[str, Encoded], variables: Collection[Variable]
 ) -> tuple[Confirmed, ...]:
-    """Return the range of each feature of these variables, widened by its width to both sides."""
+    """Return the range of each feature of these variables."""
     found = []
     for name, modality in encoded.items():
         for feature, values in zip(modality.features, modality.values.T, strict=True):
-            if (name, feature.variable) in variables and not np.isnan(values).all():
-                low, high = np.nanquantile(values, [TAIL, 1 - TAIL]).tolist()
-                width = max(high - low, abs(low + high) / 10)  # a few machines may all run at one setting
-                found.append(Confirmed(name, feature.name, low - width, high + width))
+            if (name, feature.variable) in variables:
+                found.append(Confirmed(name, feature.name, *_range(values[~np.isnan(values)])))
     return tuple(found)
 
 
@@ -59,3 +58,12 @@ def unconfirmed(encoded: Mapping[str, Encoded], ranges: Iterable[Confirmed]) -> 
             if feature.name == one.feature:
                 values[(one.low <= values) & (values <= one.high)] = np.nan
     return found
+
+
+def _range(values: Floats) -> tuple[float, float]:
+    """Return the values' range, widened by its width to both sides; with too few values, all are in it."""
+    if len(values) < FEWEST_VALUES:
+        return -np.inf, np.inf
+    low, high = np.quantile(values, [TAIL, 1 - TAIL]).tolist()
+    width = max(high - low, abs(low + high) / 10)  # a few machines may all run at one setting
+    return low - width, high + width

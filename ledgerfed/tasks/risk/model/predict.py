@@ -106,7 +106,8 @@ class Predictor:
         if own is None or not len(own):
             shared = in_floats(model)
             certified = effect * shared.covariance if has_precision else None
-            return cls(basis, shared, shared.theta, np.zeros(basis.width), certified)
+            confirmed = () if own is None else own.confirmed
+            return cls(basis, shared, shared.theta, np.zeros(basis.width), certified, confirmed=confirmed)
         shared = as_member_sees(basis, model, fit, own)
         local = local or own_model(own, basis)
         rows = own.rows(basis, local.columns(own.design))
