@@ -117,6 +117,7 @@ class Predictor:
         theta[-1] += mixed.offset
         covariance[-1, -1] += (1 - share) ** 2 * mixed.variance
         precision = rows.information(rows.residuals(rows.log_odds(local.theta))[1])
+        inverse = np.asarray(np.linalg.inv(precision + np.diag(rows.penalty(local.ridge))), np.float64)
         has_intervals = has_precision or len(own) >= FEWEST_CASES
         return cls(
             basis=basis,
@@ -127,7 +128,7 @@ class Predictor:
             left_out=own.left_out,
             confirmed=own.confirmed,
             local=local,
-            own_covariance=share**2 * effect * np.linalg.inv(precision + np.diag(rows.penalty(local.ridge))),
+            own_covariance=share**2 * effect * inverse,
         )
 
     @property
