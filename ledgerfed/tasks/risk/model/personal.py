@@ -35,8 +35,9 @@ cannot show that the global model, which has seen more, stands a drift better.""
 ENOUGH_EVENTS: Final = 45.0
 """With n events, the prior odds of blending at all are exp(-(ENOUGH_EVENTS / n)²): on a few events, an
 overconfident own model wins a cross-validation by luck, and then costs far more than it could gain."""
-EARLIER_EVENTS, EARLIER_UNITS = 150.0, 10
-"""Under earlier rules those odds are exp(-EARLIER_EVENTS / n), and zero with fewer units than these."""
+EARLIER_EVENTS: Final = 150.0
+FEWEST_UNITS: Final = 10
+"""Under earlier rules those odds are exp(-EARLIER_EVENTS / n), and zero below FEWEST_UNITS."""
 DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
 
@@ -80,7 +81,7 @@ def _share(cohort: Cohort, losses: Floats, design_effect: float) -> float:
         fewest, against, prior = 2, (ENOUGH_EVENTS / events) ** 2, PRIOR
         design_effect = _design_effect(cohort, losses[0] - losses[-1], design_effect)
     else:
-        fewest, against, prior = EARLIER_UNITS, EARLIER_EVENTS / events, np.ones(len(PRIOR))
+        fewest, against, prior = FEWEST_UNITS, EARLIER_EVENTS / events, np.ones(len(PRIOR))
     if cohort.units < fewest:
         return 0.0
     totals = losses.sum(1) / design_effect + np.r_[0, against + np.log(prior.sum() / prior)]
