@@ -48,6 +48,7 @@ from ledgerfed.protocol.hashing import MAX_NUMBER, require_range
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT, Fit
 from ledgerfed.protocol.payload import MAX_WIDTH
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.risk_basis import AUTO, WIDEST_LIMIT, RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.protocol.versions import rules_of
@@ -186,7 +187,7 @@ def _started(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Desce
         design_effect=lower_median(effects),
         weight=weight_within(basis, weight // (2 * members * HALF_WEIGHT)),
     )
-    if of_columns and _needs_whitening(before, *of_columns):
+    if of_columns and _needs_whitening(before, opened.roster, *of_columns):
         sketched = sum(map(descent.counts_as, descent.cases))
         return replace(descent, stage=Stage.SKETCH, limit=max(of_columns[0]), sketched=sketched)
     return replace(
@@ -200,10 +201,12 @@ def _started(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Desce
     )
 
 
-def _needs_whitening(before: BatchStart, limits: tuple[int, ...], correlated: tuple[int, ...]) -> bool:
+def _needs_whitening(
+    before: BatchStart, roster: tuple[int, ...], limits: tuple[int, ...], correlated: tuple[int, ...]
+) -> bool:
     """Return whether the votes ask for a sketch; f members cannot make the others open one."""
-    wider = sum(limit > _basis(before).limit for limit in limits)
-    return lower_median(correlated) > 0 or wider > before.config.faults
+    wider = (index for index, limit in zip(roster, limits, strict=True) if limit > _basis(before).limit)
+    return lower_median(correlated) > 0 or at_least(before.config.faults + 1, roster).is_met(wider)
 
 
 def _sketched(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Descent:

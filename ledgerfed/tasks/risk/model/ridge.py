@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from math import sqrt
+from operator import itemgetter
 from typing import Final
 
 import numpy as np
@@ -35,6 +36,7 @@ CALIBRATION: Final = 3.0
 ALONE: Final = 0.9
 """A fold with this share of the information about an operating point is alone there."""
 STRIDE: Final = 1.5
+LOWER: Final = (1e-1, 1e-2, 1e-3, 1e-4, 1e-5, 1e-6)
 TUNED: Final = 9
 KEPT: Final = 3
 """Products that are admitted after so many rounds stay: steps about a sharp model understate their worth."""
@@ -75,13 +77,15 @@ def choose_ridge(
     judged = marginal if _is_alone(folds, basis) else held_out
     products = _groups_of(basis, Shape.PRODUCT, Shape.POINT)
     used = _groups_of(basis, Shape.LINEAR) | (products & (before < SWITCHED_OFF) & (rounds >= KEPT))
-    loss, ridge = _best_factor(judged, _by_evidence(whole, basis, used, design_effect))
+    worth = WORTH * design_effect
+    loss, ridge = _best_factor(judged, _by_evidence(whole, basis, used, design_effect), worth)
     for offered in (products & ~used, _groups_of(basis, Shape.DEVIATION)):
         if offered.any():
-            wider, other = _best_factor(judged, _by_evidence(whole, basis, used | offered, design_effect))
-            if wider < loss - WORTH * design_effect:
+            start = _by_evidence(whole, basis, used | offered, design_effect)
+            wider, other = _best_factor(judged, start, worth)
+            if wider < loss - worth:
                 loss, ridge, used = wider, other, used | offered
-    if loss >= judged(before) - WORTH * design_effect:
+    if loss >= judged(before) - worth:
         return before
     # The steps are valid near their base model only, so the penalties go half the way.
     way, reach = (
@@ -135,8 +139,19 @@ def _by_evidence(whole: Step, basis: RiskBasis, used: Flags, design_effect: floa
     return ridge
 
 
-def _best_factor(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
-    """Return the least held-out loss that a common factor on the penalties reaches, and those penalties."""
+def _best_factor(held_out: Callable[[Floats], float], ridge: Floats, worth: float) -> tuple[float, Floats]:
+    """Return the least held-out loss that a common factor on the penalties reaches, and those penalties.
+
+    A small difference of correlated columns shows only under a far lower ridge, and the loss rises on the way
+    there. Such a ridge is taken if it gains more than `worth`.
+    """
+    best, ridge = _nearest_best(held_out, ridge)
+    lower = (_times(ridge, factor) for factor in LOWER if factor * ridge.min() > LEAST / 10)
+    loss, far = min(((held_out(one), one) for one in lower), key=itemgetter(0), default=(best, ridge))
+    return _nearest_best(held_out, far) if loss < best - worth else (best, ridge)
+
+
+def _nearest_best(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
     best = held_out(ridge)
     for factor in (STRIDE, 1 / STRIDE):
         before = best

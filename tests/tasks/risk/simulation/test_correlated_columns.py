@@ -26,7 +26,7 @@ BEST = 0.945
 
 @cache
 def trained(points, privacy, idle=0):
-    return lf.simulate_risk(plants(points, idle=idle), privacy=privacy)
+    return lf.simulate_risk(plants(points, idle=idle), privacy=privacy, regime="none")
 
 
 def area(fed, points=ALIKE, idle=0):
@@ -59,6 +59,10 @@ def test_a_hidden_fit_finds_the_difference_of_correlated_sensors(idle):
     assert [*fed.rounds()["sum"][:5]] == ["shared units", "directions", "sketch", "directions", "test"]
     assert fed.rounds().converged.iloc[-1]
     assert any("has opened a sketch" in note for note in fed.notes)
+
+
+def test_the_open_ridge_is_found_beyond_a_rise_of_the_held_out_loss():
+    assert area(trained(ALIKE, "open", 40), idle=40) > BEST - 0.05
 
 
 def test_rules_7_open_no_sketch_and_miss_it():
