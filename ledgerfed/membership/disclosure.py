@@ -15,6 +15,7 @@ from ledgerfed.protocol.network_basis import read_network_basis
 from ledgerfed.protocol.plan_words import further_sums_in_words
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.protocol.versions import rules_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,6 +107,8 @@ def _of_cases(config: FederationConfig) -> Iterator[str]:
         return
     what = "clipped gradients" if config.has_descent else "gradients and information matrix"
     yield f"{nothing} shares of the patients' summed {what}; the sums also show the number of events"
+    if config.has_descent and rules_of(config).fits_unlike_columns:
+        yield "where features are strongly correlated or sites unlike, shares of a sketch of their covariance"
     if privacy.shared_units:
         yield (
             f"once, shares of each feature's count, sum and sum of squares over {privacy.min_cases} "

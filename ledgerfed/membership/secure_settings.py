@@ -15,6 +15,7 @@ from ledgerfed.protocol.document import Record, field_names
 from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MODES, MOST_HOLDERS, OPEN, SECURE_SUM, SecureSum
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
+from ledgerfed.protocol.versions import rules_of
 
 AUTO: Final = "auto"
 PRICE: Final = "a verified update is then only proved to be bounded, and a poisoner is limited but not named"
@@ -156,6 +157,11 @@ def promises(config: FederationConfig) -> Iterator[str]:
             f"a fit uses the same {disclosure.cases} in {config.privacy.steps} steps, whose gradients have a "
             "little noise; that is no differential privacy. Each member declares in public its cases, its "
             "rounded curvature and design effect, and how far its direction agrees with the others'"
+        )
+    if config.has_descent and rules_of(config).fits_unlike_columns:
+        yield (
+            "each also declares whether its features are strongly correlated, or far from the founder's. If "
+            "enough say so, one more sum shows how the features vary together, without any outcome"
         )
     if budget is not None:
         yield budget.promise.removesuffix(".")

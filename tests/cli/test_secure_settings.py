@@ -93,6 +93,7 @@ def test_seven_members_hold_the_shares_and_fewer_are_told_what_is_left(members, 
     shown = run("config show --json").document
     assert (len(shown["committee"]), shown["min_updates"]) == (holders, least)
     assert "declares in public its cases, its rounded curvature" in said
+    assert "one more sum shows how the features vary together" in said
     assert (f"any 2 of the {holders} holders together can read every update" in said) == (members < 7)
 
 

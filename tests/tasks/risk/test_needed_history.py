@@ -30,6 +30,7 @@ ROWS = pd.concat(
 )
 LOG = pd.DataFrame({"unique_id": range(18), "ds": LIVES + 1, "y": 1, "member": np.arange(18) % 3})
 WINDOW = "the rows of the last 60 units of ds"
+STATED = f"{WINDOW}, and the unit's entry"
 ALL = "all rows since the entry, for change, count, std"
 
 
@@ -66,7 +67,7 @@ def test_the_stated_stretch_gives_the_risk_of_the_whole_log_and_a_shorter_one_a_
     fed, firsts = federation(), {"all": 1, "stated": 36, "short": 86}
     table = pd.concat(rows(first).assign(unique_id=name) for name, first in firsts.items())
     found = fed.predict(pd.DataFrame({"unique_id": [*firsts], "ds": 95, "entry": 1}), {"a": table})
-    assert fed.needed_history == {"a": WINDOW}
+    assert fed.needed_history == {"a": STATED}
     assert found.risk[1] == pytest.approx(found.risk[0], rel=1e-12)
     assert found.doubts.tolist() == ["", "", f"a: the rows begin at 86, but the model needs {WINDOW}"]
 
@@ -74,14 +75,14 @@ def test_the_stated_stretch_gives_the_risk_of_the_whole_log_and_a_shorter_one_a_
 @pytest.mark.slow
 def test_the_need_is_in_the_study_and_in_the_export():
     fed = federation()
-    assert basis_in_words(fed.basis)["history of a"] == WINDOW
+    assert basis_in_words(fed.basis)["history of a"] == STATED
     assert exported(fed.basis, fed.trained.rounds.model, fed.trained.rounds.fit, 1)["history"] == [
-        {"modality": "a", "needs": WINDOW, "window": "60", "values": None, "from_entry": False}
+        {"modality": "a", "needs": STATED, "window": "60", "values": None, "from_entry": False}
     ]
 
 
 def test_long_logs_get_a_window_and_its_rows_suffice():
-    assert history_in_words(usual()) == {"a": WINDOW}
+    assert history_in_words(usual()) == {"a": STATED}
     assert said(usual(), {"a": rows(36)}, ds=95, entry=1) == ("", [])
     assert said(usual(), {"a": rows(46)}, ds=95, entry=1)[0].endswith(f"at 46, but the model needs {WINDOW}")
 
@@ -101,7 +102,15 @@ def test_a_single_row_and_a_case_without_a_time_are_judged_too():
 def test_without_an_entry_a_short_log_that_does_not_begin_at_zero_gets_a_doubt():
     doubt = f"a: the rows begin at 86 (no 'entry' says that the unit is new), but the model needs {WINDOW}"
     assert said(usual(), {"a": rows(86)}, ds=95) == (doubt, [])
-    assert said(usual(), {"a": rows(36)}, ds=95) == ("", [])
+    assert said(replace(usual(), knots=(), intervals=4), {"a": rows(36)}, ds=95) == ("", [])
+
+
+@pytest.mark.parametrize("settings", [{}, {"window": ""}, {"window": "", "statistics": ["last"]}])
+def test_a_hazard_doubts_an_entry_that_it_takes_from_a_late_first_row(settings):
+    basis = basis_of(**settings)
+    doubt = "a: the first row, at 20, is taken for the entry; give the column 'entry'"
+    assert said(basis, {"a": rows(20)}, ds=95) == (doubt, [])
+    assert said(basis, {"a": rows(1)}, ds=95) == ("", [])
 
 
 def test_a_model_without_a_window_needs_all_rows_since_the_entry():
@@ -115,7 +124,7 @@ def test_a_model_without_a_window_needs_all_rows_since_the_entry():
 
 def test_a_model_of_the_newest_values_needs_only_those():
     basis = basis_of(window="", statistics=["last", "recent"])
-    assert history_in_words(basis) == {"a": "the last 10 values of each variable"}
+    assert history_in_words(basis) == {"a": "the last 10 values of each variable, and the unit's entry"}
     assert [bool(said(basis, {"a": rows(first)}, ds=95, entry=1)[0]) for first in (86, 87)] == [False, True]
 
 
@@ -147,12 +156,14 @@ def test_dates_and_a_delay():
         return table.assign(ds=pd.Timestamp("2026-01-01") + pd.to_timedelta(table.ds, "D"))
 
     basis = basis_of({"a": dated(ROWS)}, dated(LOG), "20 days", delay="5 days")
-    assert history_in_words(basis)["a"] == "the rows of the last 60 days, counted from 5 days before the case"
+    assert history_in_words(basis)["a"].startswith("the rows of the last 60 days, counted from 5 days before")
     case = {"ds": pd.Timestamp("2026-04-06"), "entry": pd.Timestamp("2026-01-01")}
     assert [bool(said(basis, {"a": dated(rows(first))}, **case)[0]) for first in (31, 36)] == [False, True]
     doubt, (note,) = said(basis, {"a": dated(rows(36))}, ds=case["ds"])
     assert doubt == ""
     assert "taken for new ones" in note
+    assert "taken for the entry" in said(basis, {"a": dated(rows(30))}, ds=case["ds"])[1][0]
+    assert said(basis, {"a": dated(rows(1))}, ds=case["ds"]) == ("", [])
 
 
 def test_logs_that_are_short_or_have_a_rare_variable_are_read_whole():

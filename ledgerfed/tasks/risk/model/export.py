@@ -22,7 +22,7 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, Point, RiskBasis
 from ledgerfed.tasks.risk.model.baseline import middles
 from ledgerfed.tasks.risk.model.likelihood import intercepts
-from ledgerfed.tasks.risk.model.needed_history import Need, needs_of
+from ledgerfed.tasks.risk.model.needed_history import Need, history_in_words, needs_of
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 
 FORMAT: Final = "ledgerfed-risk-model"
@@ -67,7 +67,7 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
         "outcome": basis.outcome,
         "horizon": basis.horizon or None,
         "encoders": [encoding.document() for encoding in basis.encodings],
-        "history": [*map(_history, needs_of(basis))],
+        "history": [_history(basis, need) for need in needs_of(basis)],
         "limit": basis.limit or None,
         "mean_deviation": MEAN_DEVIATION,
         "columns": [*map(_column, basis.columns, shared.theta[:features].tolist())],
@@ -82,10 +82,10 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
     }
 
 
-def _history(need: Need) -> dict[str, Any]:
+def _history(basis: RiskBasis, need: Need) -> dict[str, Any]:
     return {
         "modality": need.modality,
-        "needs": need.words,
+        "needs": history_in_words(basis)[need.modality],
         "window": need.window or None,
         "values": need.values or None,
         "from_entry": not need.window and not need.values,

@@ -61,8 +61,9 @@ def needs_of(basis: RiskBasis) -> list[Need]:
 
 
 def history_in_words(basis: RiskBasis) -> dict[str, str]:
-    """Return `Need.words` by modality."""
-    return {need.modality: need.words for need in needs_of(basis)}
+    """Return `Need.words` by modality; a part of a log does not tell the entry, on which a hazard depends."""
+    entry = ", and the unit's entry" if basis.knots else ""
+    return {one.modality: one.words + entry * bool(one.window or one.values) for one in needs_of(basis)}
 
 
 def _need(encoding: Encoding, basis: RiskBasis) -> Need | None:

@@ -35,6 +35,8 @@ WITNESSES: Final = 2
 CLOSER: Final = 10.0
 TEMPERATURES: Final = ((1 / 1.8, -32 / 1.8), (1.8, 32.0), (1.0, -273.15), (1.0, 273.15))
 """The factors and offsets between degrees Celsius and degrees Fahrenheit or kelvins."""
+HOTTEST: Final = 1000.0
+"""Beyond it the offsets hardly count, and any factor near 1.8 would look like a temperature."""
 LEAST_FACTOR: Final = 1.2
 APART: Final = 1.5
 """So many scales from the centre, a median is suspected if the spread differs by the same factor."""
@@ -78,6 +80,8 @@ class Level:
     @cached_property
     def as_temperature(self) -> tuple[float, float, float]:
         """How many times nearer the best of TEMPERATURES brings the median, with its factor and offset."""
+        if abs(self.median) > HOTTEST:
+            return 1.0, 1.0, 0.0
         return max((self.placed()[0] / max(1.0, self.placed(*one)[0]), *one) for one in TEMPERATURES)
 
     def placed(self, factor: float = 1.0, offset: float = 0.0) -> tuple[float, float]:

@@ -143,12 +143,14 @@ def _best_factor(held_out: Callable[[Floats], float], ridge: Floats, worth: floa
     """Return the least held-out loss that a common factor on the penalties reaches, and those penalties.
 
     A small difference of correlated columns shows only under a far lower ridge, and the loss rises on the way
-    there. Such a ridge is taken if it gains more than `worth`.
+    there. Such a ridge is taken if it gains more than `worth`, and more than the nearest one has gained over
+    no model: beside a sharp model, the steps understate what a low ridge costs.
     """
     best, ridge = _nearest_best(held_out, ridge)
     lower = (_times(ridge, factor) for factor in LOWER if factor * ridge.min() > LEAST / 10)
     loss, far = min(((held_out(one), one) for one in lower), key=itemgetter(0), default=(best, ridge))
-    return _nearest_best(held_out, far) if loss < best - worth else (best, ridge)
+    is_better = loss < best - worth and best - loss > held_out(_times(ridge, MOST / LEAST)) - best
+    return _nearest_best(held_out, far) if is_better else (best, ridge)
 
 
 def _nearest_best(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:

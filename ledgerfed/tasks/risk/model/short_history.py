@@ -8,6 +8,9 @@ Rules:
   only if the rows are too dense for that;
 - a stated entry tells a cut log from a young unit. Without one, a log that is shorter than a window gets a
   doubt if its times are numbers and do not begin at 0, and a note if they are dates;
+- a hazard that depends on the time since entry takes the first row for an entry that is not stated. So there
+  any log of numbers that does not begin at 0 gets a doubt, and one of dates a note if it is hardly longer
+  than the window;
 - a list of codes does not show where it begins, and a modality without any row is missing.
 
 Internal: it may change in any release.
@@ -16,7 +19,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
@@ -41,6 +44,8 @@ if TYPE_CHECKING:
 
 UNKNOWN: Final = -np.inf
 """The entry of a unit whose log may have been cut; it is judged against windows only."""
+HARDLY: Final = 1.25
+"""A log of up to so many windows may have been cut to the window."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -62,13 +67,19 @@ def with_short_histories(frame: pd.DataFrame, basis: RiskBasis, tables: Tables, 
     if cases.entry is None:
         return frame
     said: list[dict[str, list[str]]] = [defaultdict(list) for _ in range(len(cases))]
-    for log, short in _short(basis, _logs(basis, tables, cases), cases, cases.entry):
+    logs = _logs(basis, tables, cases)
+    for log, short in _short(basis, logs, cases, cases.entry):
         shown = cache(lambda time, table=log.table: time_text(time, table))
         for case in np.flatnonzero(short):
             entry = f" (entry at {shown(cases.entry[case])})" if cases.entry[case] > log.opens[case] else ""
             entry = f" (no {ENTRY!r} says that the unit is new)" if cases.entry[case] == UNKNOWN else entry
             text = f"the rows begin at {shown(log.rows.first[case])}{entry}, but the model needs"
             said[case][f"{text} {log.need.words}"].append(log.need.modality)
+    if basis.knots and logs:
+        first = np.fmin.reduce([log.rows.first for log in logs])
+        for case in np.flatnonzero((cases.entry == UNKNOWN) & _begin_after(logs, lambda _: 0 * first)):
+            text = f"the first row, at {time_text(first[case], logs[0].table)}, is taken for the entry"
+            said[case] = said[case] or {f"{text}; give the column {ENTRY!r}": [o.need.modality for o in logs]}
     texts = ([f"{', '.join(names)}: {text}" for text, names in own.items()] for own in said)
     both = zip(texts, frame["doubts"], strict=True)
     return frame.assign(doubts=["; ".join(filter(None, (*own, others))) for own, others in both])
@@ -79,7 +90,8 @@ def taken_for_young(basis: RiskBasis, tables: Tables, cases: Cases) -> Iterator[
     unstated = np.ones(len(cases), np.bool_) if cases.entry is None else np.isnan(cases.entry)
     if not unstated.any() or not any(need.window for need in needs_of(basis)):
         return
-    for log, short in _short(basis, _logs(basis, tables, cases), cases, np.where(unstated, UNKNOWN, np.nan)):
+    logs = _logs(basis, tables, cases)
+    for log, short in _short(basis, logs, cases, np.where(unstated, UNKNOWN, np.nan)):
         if short.any():
             yield (
                 f"{counted(int(short.sum()), 'case')}, such as {cases.units[short.argmax()]!r}: the model "
@@ -87,6 +99,19 @@ def taken_for_young(basis: RiskBasis, tables: Tables, cases: Cases) -> Iterator[
                 f"taken for new ones; send the older rows, or give the cases the column {ENTRY!r}"
             )
             return
+    is_cut = _begin_after(logs, lambda log: log.rows.until - HARDLY * (log.rows.until - log.opens))
+    if basis.knots and (short := unstated & is_cut).any():
+        yield (
+            f"{counted(int(short.sum()), 'case')}, such as {cases.units[short.argmax()]!r}: the rows are "
+            f"hardly more than the model needs, and the first is taken for the entry; give {ENTRY!r}"
+        )
+
+
+def _begin_after(logs: Sequence[_Log], start: Callable[[_Log], Floats]) -> Flags:
+    """Return the cases [n] that have rows, and in no log any from about its `start` [n]."""
+    has_rows = np.array([~np.isnan(log.rows.first) for log in logs])
+    is_late = np.array([log.rows.is_after(start(log), log.step) for log in logs])
+    return np.asarray(has_rows.any(0) & (is_late | ~has_rows).all(0))
 
 
 def _logs(basis: RiskBasis, tables: Tables, cases: Cases) -> list[_Log]:
