@@ -78,13 +78,13 @@ def choose_ridge(
     products = _groups_of(basis, Shape.PRODUCT, Shape.POINT)
     used = _groups_of(basis, Shape.LINEAR) | (products & (before < SWITCHED_OFF) & (rounds >= KEPT))
     worth = WORTH * design_effect
-    loss, ridge = _best_factor(judged, _by_evidence(whole, basis, used, design_effect), worth)
+    loss, ridge = _best_factor(judged, _by_evidence(whole, basis, used, design_effect))
     for offered in (products & ~used, _groups_of(basis, Shape.DEVIATION)):
         if offered.any():
-            start = _by_evidence(whole, basis, used | offered, design_effect)
-            wider, other = _best_factor(judged, start, worth)
+            wider, other = _best_factor(judged, _by_evidence(whole, basis, used | offered, design_effect))
             if wider < loss - worth:
                 loss, ridge, used = wider, other, used | offered
+    loss, ridge = _far_lower(judged, loss, ridge, worth)
     if loss >= judged(before) - worth:
         return before
     # The steps are valid near their base model only, so the penalties go half the way.
@@ -139,21 +139,23 @@ def _by_evidence(whole: Step, basis: RiskBasis, used: Flags, design_effect: floa
     return ridge
 
 
-def _best_factor(held_out: Callable[[Floats], float], ridge: Floats, worth: float) -> tuple[float, Floats]:
-    """Return the least held-out loss that a common factor on the penalties reaches, and those penalties.
+def _far_lower(
+    held_out: Callable[[Floats], float], best: float, ridge: Floats, worth: float
+) -> tuple[float, Floats]:
+    """Return the loss and penalties of a far lower ridge if that is much better, or else the `best` so far.
 
-    A small difference of correlated columns shows only under a far lower ridge, and the loss rises on the way
-    there. Such a ridge is taken if it gains more than `worth`, and more than the nearest one has gained over
-    no model: beside a sharp model, the steps understate what a low ridge costs.
+    A small difference of correlated columns shows only there, and the loss rises on the way. It must gain
+    more than `worth`, and more than the best has gained over no model: beside a sharp model, the steps
+    understate what a low ridge costs.
     """
-    best, ridge = _nearest_best(held_out, ridge)
     lower = (_times(ridge, factor) for factor in LOWER if factor * ridge.min() > LEAST / 10)
     loss, far = min(((held_out(one), one) for one in lower), key=itemgetter(0), default=(best, ridge))
-    is_better = loss < best - worth and best - loss > held_out(_times(ridge, MOST / LEAST)) - best
-    return _nearest_best(held_out, far) if is_better else (best, ridge)
+    is_better = best - loss > worth and best - loss > held_out(_times(ridge, MOST / LEAST)) - best
+    return _best_factor(held_out, far) if is_better else (best, ridge)
 
 
-def _nearest_best(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
+def _best_factor(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
+    """Return the least held-out loss that a common factor on the penalties reaches, and those penalties."""
     best = held_out(ridge)
     for factor in (STRIDE, 1 / STRIDE):
         before = best
