@@ -1,9 +1,11 @@
 """How many scales from the centre a member needs, if it runs at another operating point than the founder.
 
 Rules:
-- the founder's limit is there for typing errors. A member that would cut more than a quarter of a variable's
-  values cuts all its columns at a wider limit, a power of two, and declares that. Only a modality's first
-  statistic counts: a founder with two machines has not seen how their initial values or trends vary;
+- a variable is *far* at a member if a quarter of its values lie beyond the limit, and three quarters beyond
+  half of it. Only a modality's first statistic counts: a founder with two machines has not seen how their
+  initial values or trends vary;
+- a member with half of its variables far cuts all columns at a wider limit, a power of two, and declares
+  that. Fewer far variables stay cut, since a wider limit also lets every typing error in;
 - a model's limit is the widest among its members', and holds for every prediction (`Fit.limit`).
 
 Internal: it may change in any release.
@@ -11,11 +13,13 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import WIDEST_LIMIT, RiskBasis, Shape
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.totals import in_units
@@ -27,19 +31,25 @@ HEADROOM: Final = 1.5
 
 def needed_limit(cohort: Cohort, basis: RiskBasis) -> int:
     """Return the basis's limit, or the wider one that the member's values need."""
-    recorded, farthest = cohort.design.recorded, 0.0
-    if recorded is None or not basis.limit:
+    if cohort.design.recorded is None or not basis.limit:
         return basis.limit
+    distances = [*_distances(cohort.design.recorded, basis)]
+    quartiles = (np.quantile(one, [1 / 4, 3 / 4]) for one in distances)
+    far = [upper for lower, upper in quartiles if lower > basis.limit / 2 and upper > basis.limit]
+    if not far or 2 * len(far) < len(distances):
+        return basis.limit
+    return int(min(WIDEST_LIMIT, 2 ** np.ceil(np.log2(HEADROOM * max(far)))))
+
+
+def _distances(recorded: Floats, basis: RiskBasis) -> Iterator[Floats]:
+    """Yield how many scales from the centre the known values of each measured variable lie."""
     first: dict[str, int] = {}
     for column, values in zip(basis.columns, recorded.T, strict=True):
         is_measured = column.shape is Shape.LINEAR and not column.flag
         if is_measured and first.setdefault(column.modality, column.group) == column.group:
-            known = np.abs(standardised(column, values[~np.isnan(values)]))
-            if len(known) >= FEWEST_VALUES and 4 * (known > basis.limit).sum() > len(known):
-                farthest = max(farthest, float(np.quantile(known, 3 / 4)))
-    if farthest <= basis.limit:
-        return basis.limit
-    return int(min(WIDEST_LIMIT, 2 ** np.ceil(np.log2(HEADROOM * farthest))))
+            known = values[~np.isnan(values)]
+            if len(known) >= FEWEST_VALUES:
+                yield np.abs(standardised(column, known))
 
 
 def widened(cohort: Cohort, basis: RiskBasis, most: int = WIDEST_LIMIT) -> tuple[Cohort, RiskBasis]:

@@ -94,6 +94,10 @@ def test_a_few_typing_errors_do_not_widen_the_limit():
     assert lf.simulate_risk(table).basis.limit == 4
 
 
+def test_one_far_variable_among_three_does_not_widen_the_limit():
+    assert lf.simulate_risk(plants(UNLIKE, sensors=1, idle=2), regime="none").basis.limit == 4
+
+
 def test_one_member_cannot_make_the_others_open_a_sketch():
     def asking(honest):
         return Changed(honest, Stage.DIRECTIONS, lambda own, _: replace(own, votes=(*own.votes[:2], 64, 1)))
