@@ -10,6 +10,7 @@ of secure_leaks_fits.py; they read the gradients in the whitened columns, and th
 - `icu`: the ICU stays in FOLDER, with two further generated variables that follow the age closely. Without
   them, this fit opens no sketch.
 
+Rules 7 have no operating points, so no regime is sought.
 Each line has the AUROC among all cases and among those with the event, and the model's AUROC on other cases.
 """
 
@@ -123,14 +124,14 @@ def gas(folder: Path) -> Survey:
     rows = pd.concat(map(gas_batch, sorted(folder.glob("gas/batch*.dat"))))
     rows = rows.sample(frac=1, random_state=0, ignore_index=True).rename_axis("unique_id")
     outcomes = (rows.pop("gas") == 1).astype(int).rename("y").reset_index()
-    return risk.surveyed(outcomes, {"sensors": rows.copy().reset_index()})
+    return risk.surveyed(outcomes, {"sensors": rows.copy().reset_index()}, regime="none")
 
 
 def icu_with_twins(folder: Path) -> Survey:
     outcomes, tables = risk_data.icu_tables(folder)
     patients, rng = tables["patients"], np.random.default_rng(0)
     twins = {f"age{k}": patients.Age + rng.normal(0, 1, len(patients)) for k in (2, 3)}
-    return risk.surveyed(outcomes, tables | {"patients": patients.assign(**twins)})
+    return risk.surveyed(outcomes, tables | {"patients": patients.assign(**twins)}, regime="none")
 
 
 def collected(trials: Iterator[Trial]) -> dict[str, list[Scores | float]]:
