@@ -2,8 +2,8 @@
 
 Groups of columns differ as their marginal likelihood suggests (MacKay 1992), shrunk towards each other. The
 common factor, and whether products with a regime and the sizes of deviations enter at all, is what predicts
-held-out members best. Where one member alone runs at an operating point, no other can predict it, and the
-marginal likelihood decides these too.
+held-out members best. The marginal likelihood decides these too where the others may be unable to predict a
+member: it alone runs at an operating point, or they are few.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from ledgerfed.tasks.risk.model.shared_model import JITTER, Step, along, penalty
 LEAST: Final = 0.1
 MOST: Final = 1e5
 FOLDS: Final = 10
+FEWEST_FOLDS: Final = 6
 ALIKE: Final = 2.0
 """A group's penalty is pulled towards the common one with the weight of so many coefficients."""
 WORTH: Final = 1.0
@@ -74,7 +75,7 @@ def choose_ridge(
         complexity = np.linalg.slogdet(penalised)[1] - np.log(np.diag(penalty)[:features]).sum()
         return float(design_effect * complexity - whole.moment @ solved(penalised, whole.moment)) / 2
 
-    judged = marginal if _is_alone(folds, basis) else held_out
+    judged = marginal if len(folds) < FEWEST_FOLDS or _is_alone(folds, basis) else held_out
     products = _groups_of(basis, Shape.PRODUCT, Shape.POINT)
     used = _groups_of(basis, Shape.LINEAR) | (products & (before < SWITCHED_OFF) & (rounds >= KEPT))
     worth = WORTH * design_effect
