@@ -236,3 +236,9 @@ def test_plants_that_each_run_at_one_point_get_a_model_for_all(members, privacy)
         for regime in ("auto", "none")
     ]
     assert areas[0] > 0.9 > areas[1] + 0.05
+
+
+def test_a_variable_that_few_cases_have_is_not_taken_for_the_regime():
+    outcomes, tables = rig(600)
+    rare = tables["heat"].where(outcomes.unique_id < 200).assign(unique_id=outcomes.unique_id)
+    assert lf.simulate_risk(outcomes, {"heat": rare}).basis.points == ()

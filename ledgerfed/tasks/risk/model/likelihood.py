@@ -105,18 +105,25 @@ class RiskRows:
                 break
         return found, precision
 
-    def fit(self, ridge: float, start: Floats | None = None) -> Floats:
-        """Return the coefficients with the highest penalised likelihood, by damped Newton steps."""
+    def fit(self, ridge: float, start: Floats | None = None, *, is_lazy: bool = False) -> Floats:
+        """Return the coefficients with the highest penalised likelihood, by damped Newton steps.
+
+        A fit that `is_lazy` keeps its information matrix while each step gains a quarter of the last at most.
+        """
+        from scipy.linalg import lu_factor, lu_solve
+
         penalty, theta = self.penalty(ridge), np.zeros(self.width) if start is None else start
-        best, log_odds = self._objective(theta, penalty)
+        (best, log_odds), factor, gain = self._objective(theta, penalty), None, 0.0
         for _ in range(50):
             residuals, weights = self.residuals(log_odds)
             gradient = self.summed(residuals) - penalty * theta
-            step = np.linalg.solve(self.information(weights) + np.diag(penalty), gradient)
+            if not is_lazy or factor is None or gradient @ (step := lu_solve(factor, gradient)) > gain / 4:
+                factor = lu_factor(self.information(weights) + np.diag(penalty))
+                step = lu_solve(factor, gradient)
             while (found := self._objective(theta + step, penalty))[0] > best + 1e-9:
                 step /= 2
             theta, (best, log_odds) = theta + step, found
-            if step @ gradient < 0.05:
+            if (gain := step @ gradient) < 0.05:
                 break
         return theta
 

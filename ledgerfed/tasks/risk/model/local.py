@@ -44,7 +44,7 @@ def own_model(cohort: Cohort, basis: RiskBasis) -> LocalFit:
     recorded = cohort.design.recorded
     if recorded is None or not cohort.rules.fits_unlike_sites:
         return fit_alone(cohort, basis)
-    columns = tuple(map(_in_own_units, basis.columns, recorded.T))
+    columns = tuple(map(_in_own_units, basis.columns, np.ascontiguousarray(recorded.T)))
     units = replace(basis, columns=columns, limit=basis.limit and OWN_LIMIT)
     return replace(fit_alone(replace(cohort, design=design_in(cohort.design, units)), units), units=units)
 
@@ -59,7 +59,8 @@ def fit_alone(cohort: Cohort, basis: RiskBasis) -> LocalFit:
     best, ridge, held_out = np.inf, WITHOUT_FOLDS, np.zeros_like(rows.events)
     trained, fits = [rows[~fold] for fold in folds], [np.zeros(rows.width)] * len(folds)
     for tried in GRID if len(folds) > 1 else ():
-        fits = [train.fit(tried, start) for train, start in zip(trained, fits, strict=True)]
+        pairs = zip(trained, fits, strict=True)
+        fits = [train.fit(tried, start, is_lazy=cohort.rules.fits_unlike_sites) for train, start in pairs]
         log_odds = np.empty_like(held_out)
         for fold, theta in zip(folds, fits, strict=True):
             log_odds[fold] = rows[fold].log_odds(theta)

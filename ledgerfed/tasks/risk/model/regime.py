@@ -1,6 +1,7 @@
 """Chooses the regime: the one variable on whose operating points the other features' effects may depend.
 
-Unless the founder names it, it needs one of two kinds of evidence in the founder's cases:
+Unless the founder names it, it is known in half of the cases, and needs one
+of two kinds of evidence in the founder's cases:
 - it has distinct points, and several measurements *follow* them, as a rig's sensors follow its load;
 - a score test finds a clear and sizeable product of it with a feature.
 
@@ -187,6 +188,8 @@ def _trials(
     candidates: Sequence[Candidate], cases: Flags, variables: Sequence[Variable], *, coarse: bool
 ) -> Iterator[_Trial]:
     for one in candidates:
+        if np.isnan(one.values[cases]).any(1).mean() > 1 / 2:
+            continue  # it may be known of a few units only, and whatever else they have would follow it
         distinct = one.distinct(cases, coarse=coarse)
         if points := distinct or one.spread(cases, coarse=coarse):
             others = np.array([variable != (one.modality, one.variable) for variable in variables])

@@ -139,6 +139,7 @@ def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.
 
 
 def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
+    recorded = np.asfortranarray(recorded)  # it is read column by column
     X, limit = np.zeros_like(recorded), basis.limit or np.inf
     of_points = (
         values for c, values in zip(basis.columns, recorded.T, strict=True) if c.shape is Shape.POINT
@@ -150,7 +151,7 @@ def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
         z = np.abs(z) - MEAN_DEVIATION if column.shape is Shape.DEVIATION else z
         z = z if column.point is None else z * weights[column.point]
         X[:, j] = np.where(np.isnan(z), 0, z)
-    return X
+    return np.ascontiguousarray(X)
 
 
 def _power_of_four(value: float) -> float:
