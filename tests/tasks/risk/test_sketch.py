@@ -64,3 +64,9 @@ def test_an_unusual_case_gets_no_factor_of_its_own():
     X[0, 5] += 3
     sketch = sketch_of(X, BASIS, 96, np.random.default_rng(1))
     assert np.mean((sketch[5] - sketch[6]) ** 2) < np.mean((X[:, 5] - X[:, 6]) ** 2) / 2
+
+
+def test_like_statistics_of_independent_variables_ask_for_no_sketch():
+    basis = replace(BASIS, columns=tuple(replace(c, group=j // 4) for j, c in enumerate(BASIS.columns)))
+    X = rows(twins=1)
+    assert not is_correlated(np.tile(X[:, :4], 6) + 0.3 * X[:, ::-1], basis)

@@ -20,10 +20,10 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import WIDEST_LIMIT, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import WIDEST_LIMIT, RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.totals import in_units
-from ledgerfed.tasks.risk.model.units import standardised
+from ledgerfed.tasks.risk.model.units import levels_in, standardised
 
 FEWEST_VALUES: Final = 20
 HEADROOM: Final = 1.5
@@ -43,13 +43,9 @@ def needed_limit(cohort: Cohort, basis: RiskBasis) -> int:
 
 def _distances(recorded: Floats, basis: RiskBasis) -> Iterator[Floats]:
     """Yield how many scales from the centre the known values of each measured variable lie."""
-    first: dict[str, int] = {}
-    for column, values in zip(basis.columns, recorded.T, strict=True):
-        is_measured = column.shape is Shape.LINEAR and not column.flag
-        if is_measured and first.setdefault(column.modality, column.group) == column.group:
-            known = values[~np.isnan(values)]
-            if len(known) >= FEWEST_VALUES:
-                yield np.abs(standardised(column, known))
+    for j in np.flatnonzero(levels_in(basis)).tolist():
+        if len(known := recorded[~np.isnan(recorded[:, j]), j]) >= FEWEST_VALUES:
+            yield np.abs(standardised(basis.columns[j], known))
 
 
 def widened(cohort: Cohort, basis: RiskBasis, most: int = WIDEST_LIMIT) -> tuple[Cohort, RiskBasis]:

@@ -22,6 +22,7 @@ from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
+from ledgerfed.tasks.risk.model.units import levels_in
 
 ALIKE: Final = (0.99, 0.95)
 """The correlations with one other variable, or with two, that must be exceeded by two standard errors."""
@@ -29,6 +30,8 @@ COPY: Final = 0.9999
 TAIL: Final = 0.15
 LEADING: Final = 16
 """The variance is concentrated if LEADING directions, and a quarter of all at most, leave less than TAIL."""
+TAIL_OF_LEVELS: Final = 1 / 3
+"""The variables' levels must leave less than this: statistics of one variable always resemble each other."""
 FAR: Final = 2.0
 """A column lies far from the centre if its root mean square is above this."""
 FEWEST_CASES: Final = 20
@@ -42,7 +45,8 @@ def is_correlated(X: Floats, basis: RiskBasis) -> bool:
     if len(X) < FEWEST_CASES:
         return False
     is_linear = np.array([column.shape is Shape.LINEAR for column in basis.columns])
-    return _is_concentrated(X) or bool((_nearest(X, basis)[is_linear] > _clearly_alike(X)).any())
+    has_factors = _tail(X) < TAIL and _tail(X[:, levels_in(basis)]) < TAIL_OF_LEVELS
+    return has_factors or bool((_nearest(X, basis)[is_linear] > _clearly_alike(X)).any())
 
 
 def sketched_columns(X: Floats, basis: RiskBasis) -> Flags:
@@ -51,7 +55,7 @@ def sketched_columns(X: Floats, basis: RiskBasis) -> Flags:
     if len(X) < FEWEST_CASES:
         return np.zeros_like(is_measured)
     has_twin = _nearest(X, basis)[:, 0] > _clearly_alike(X).min()
-    is_needed = _is_concentrated(X) | has_twin | (np.mean(X**2, 0) > FAR**2)
+    is_needed = (_tail(X) < TAIL) | has_twin | (np.mean(X**2, 0) > FAR**2)
     return np.asarray(is_measured & is_needed)
 
 
@@ -91,12 +95,12 @@ def sketch_of(X: Floats, basis: RiskBasis, count: int, rng: np.random.Generator)
     return found
 
 
-def _is_concentrated(X: Floats) -> bool:
-    """Return whether few directions hold the variance; a column that lies far out counts as one."""
+def _tail(X: Floats) -> float:
+    """Return the share of the variance beyond the LEADING directions; a column far out counts as one."""
     (cases, features), scaled = X.shape, X / np.sqrt(np.maximum(np.mean(X**2, 0), 1))
     variances = np.linalg.eigvalsh(scaled @ scaled.T if cases < features else scaled.T @ scaled)
     leading = min(LEADING, features // 4, cases // 8)
-    return bool(leading and variances[:-leading].sum() < TAIL * variances.sum())
+    return float(variances[:-leading].sum() / variances.sum()) if leading and variances.any() else 1.0
 
 
 def _clearly_alike(X: Floats) -> Floats:

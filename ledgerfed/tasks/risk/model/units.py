@@ -138,6 +138,13 @@ def modality_of_columns(basis: RiskBasis) -> np.ndarray[tuple[int], np.dtype[np.
     return np.array([names.index(column.modality) for column in basis.columns], np.intp)
 
 
+def levels_in(basis: RiskBasis) -> Flags:
+    """Return the columns [p] of each modality's first statistic of its measured variables."""
+    first: dict[str, int] = {}
+    measured = ((c, c.shape is Shape.LINEAR and not c.flag) for c in basis.columns)
+    return np.array([is_one and first.setdefault(c.modality, c.group) == c.group for c, is_one in measured])
+
+
 def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
     recorded = np.asfortranarray(recorded)  # it is read column by column
     X, limit = np.zeros_like(recorded), basis.limit or np.inf
