@@ -38,6 +38,7 @@ ALONE: Final = 0.9
 """A fold with this share of the information about an operating point is alone there."""
 STRIDE: Final = 1.5
 LOWER: Final = (1e-1, 1e-2, 1e-3, 1e-4, 1e-5, 1e-6)
+MUCH: Final = 4.0
 TUNED: Final = 9
 KEPT: Final = 3
 """Products that are admitted after so many rounds stay: steps about a sharp model understate their worth."""
@@ -85,7 +86,8 @@ def choose_ridge(
             wider, other = _best_factor(judged, _by_evidence(whole, basis, used | offered, design_effect))
             if wider < loss - worth:
                 loss, ridge, used = wider, other, used | offered
-    loss, ridge = _far_lower(judged, loss, ridge, worth)
+    if far := _far_lower(held_out, ridge, worth):
+        judged, (loss, ridge) = held_out, far
     if loss >= judged(before) - worth:
         return before
     # The steps are valid near their base model only, so the penalties go half the way.
@@ -141,18 +143,19 @@ def _by_evidence(whole: Step, basis: RiskBasis, used: Flags, design_effect: floa
 
 
 def _far_lower(
-    held_out: Callable[[Floats], float], best: float, ridge: Floats, worth: float
-) -> tuple[float, Floats]:
-    """Return the loss and penalties of a far lower ridge if that is much better, or else the `best` so far.
+    held_out: Callable[[Floats], float], ridge: Floats, worth: float
+) -> tuple[float, Floats] | None:
+    """Return the held-out loss and the penalties of a far lower ridge, if that is much better.
 
-    A small difference of correlated columns shows only there, and the loss rises on the way. It must gain
-    more than `worth`, and more than the best has gained over no model: beside a sharp model, the steps
-    understate what a low ridge costs.
+    A small difference of correlated columns shows only there. The loss rises on the way, and the marginal
+    likelihood counts every idle column against it. It must gain more than `worth`, and MUCH times what `ridge`
+    has gained over no model: beside a sharp model, the steps understate what a low ridge costs.
     """
+    best = held_out(ridge)
     lower = (_times(ridge, factor) for factor in LOWER if factor * ridge.min() > LEAST / 10)
     loss, far = min(((held_out(one), one) for one in lower), key=itemgetter(0), default=(best, ridge))
-    is_better = best - loss > worth and best - loss > held_out(_times(ridge, MOST / LEAST)) - best
-    return _best_factor(held_out, far) if is_better else (best, ridge)
+    is_better = best - loss > max(worth, MUCH * (held_out(_times(ridge, MOST / LEAST)) - best))
+    return _best_factor(held_out, far) if is_better else None
 
 
 def _best_factor(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
