@@ -148,8 +148,8 @@ def _far_lower(
     """Return the held-out loss and the penalties of a far lower ridge, if that is much better.
 
     A small difference of correlated columns shows only there. The loss rises on the way, and the marginal
-    likelihood counts every idle column against it. It must gain more than `worth`, and MUCH times what `ridge`
-    has gained over no model: beside a sharp model, the steps understate what a low ridge costs.
+    likelihood counts every idle column against it. It must gain more than `worth`, and MUCH times what
+    `ridge` has gained over no model: beside a sharp model, the steps understate what a low ridge costs.
     """
     best = held_out(ridge)
     lower = (_times(ridge, factor) for factor in LOWER if factor * ridge.min() > LEAST / 10)
