@@ -1,15 +1,17 @@
-"""Leaves out the faulty rows of a table of several series, so that they do not stop the other series.
+"""Leaves out the faulty rows of a table of series, so that they do not stop the others.
 
 Rules:
-- a target that is no number, such as `#DIV/0!`, is a missing value, if some series has no such cell;
+- a target that is no number, such as `#DIV/0!`, is a missing value, if some series has no such cell.
+  Otherwise it is one only if all such cells are words, such as `unavailable`, and FEW of the values at most;
 - a row without the name of its series is left out, if most rows have one;
-- a note names each. In a table of one series they stay errors: nothing would be gained by going on.
+- a note names each.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 from itertools import compress
+from typing import Final
 
 import numpy as np
 
@@ -18,18 +20,30 @@ from ledgerfed.data.tables.numbers import NOT_AVAILABLE
 from ledgerfed.data.tables.schema import Layout
 from ledgerfed.data.tables.table import Column, Table
 
+FEW: Final = 0.1
+
 
 def without_faulty_rows(table: Table, layout: Layout) -> Table:
     """Return the table without the cells and rows that would make `long_rows` refuse all of its series."""
     table = _named_only(table, layout.keys[0]) if len(layout.keys) == 1 else table
     faulty = {name: column for name in layout.targets if (column := table.columns[name]).unreadable}
-    if not faulty or not _some_series_is_sound(table, layout, len(faulty)):
+    if not all(map(_has_few_words, faulty.values())) and not _some_series_is_sound(
+        table, layout, len(faulty)
+    ):
         return table
     mended = {
         name: replace(column, doubt=None, note=f"{column.unreadable}; left out until you correct that")
         for name, column in faulty.items()
     }
     return replace(table, columns={**table.columns, **mended})
+
+
+def _has_few_words(column: Column) -> bool:
+    """Return whether the cells that are no numbers are few, and none may be a mistyped one."""
+    lacking = (column.cells[row] for row in np.flatnonzero(np.isnan(column.values)).tolist())
+    words = [cell for cell in lacking if cell.lower() not in NOT_AVAILABLE]
+    is_few = len(words) <= FEW * np.count_nonzero(~np.isnan(column.values))
+    return bool(is_few) and not any(letter.isdigit() for word in {*words} for letter in word)
 
 
 def _some_series_is_sound(table: Table, layout: Layout, faulty_columns: int) -> bool:

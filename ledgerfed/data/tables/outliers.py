@@ -1,7 +1,8 @@
 """Leaves out values that look wrong: codes for missing, typing errors, and an incomplete last period.
 
 Rules:
-- `tables.missing_codes`, `tables.far_dates` and `tables.last_period` say which codes, dates and last values;
+- `tables.missing_codes`, `tables.far_dates`, `tables.stuck_runs` and `tables.last_period` say which codes,
+  dates, runs and last values;
 - a date less than `FAR` steps from the others is right if another series has it, as in sparse tables;
 - a value looks mistyped, as 36252 for 362,52, if it is `TIMES` times as large as usual around it, and `ALONE`
   times as large as any other of the series. If three or more values are as large, they are taken as right;
@@ -29,6 +30,7 @@ from ledgerfed.data.tables.far_dates import usual_step
 from ledgerfed.data.tables.last_period import Shortfall, incomplete
 from ledgerfed.data.tables.missing_codes import coded
 from ledgerfed.data.tables.series_rows import SeriesRows
+from ledgerfed.data.tables.stuck_runs import stuck_runs
 from ledgerfed.limits import MOST_NAMED
 
 TIMES: Final = 30.0
@@ -74,6 +76,13 @@ def _without_doubts(
         if found := dict(find(rows, frequency)):
             notes += [f"{rows.name}, {frequency.label(rows.times[n])}: {why}" for n, why in found.items()]
             rows = replace(rows, target=_without(rows.target, list(found)))
+    for run in [*stuck_runs(rows, frequency)]:
+        first, last_one = (frequency.label(rows.times[n]) for n in run[[0, -1]])
+        notes.append(
+            f"{rows.name}, {first} to {last_one}: {len(run):,} values in a row are "
+            f"{rows.target[run[0]]:,.10g}, far more than ever before; was the sensor off or stuck? {_CONFIRM}"
+        )
+        rows = replace(rows, target=_without(rows.target, run))
     if last := incomplete(rows, frequency):
         notes.append(_on_last_period(rows, last, frequency))
         rows = replace(rows, target=_without(rows.target, [rows.last] * last.unheard_of))

@@ -5,6 +5,7 @@ Rules:
 - together, the global model joins them (`forecast.model.global_model`). A young series that borrows the
   federation's yearly profile has its own models fitted again, to the series less that profile;
 - a network joins them in place of the global model, or after it (`forecast.model.network_weight`);
+- last season's value joins both, unless a family is named (`forecast.model.last_season`);
 - before the first certified round both are the same.
 """
 
@@ -26,6 +27,7 @@ from ledgerfed.tasks.forecast.model.candidates import Candidates
 from ledgerfed.tasks.forecast.model.cold_start import fewest_values
 from ledgerfed.tasks.forecast.model.global_model import federated
 from ledgerfed.tasks.forecast.model.intervals import optimism
+from ledgerfed.tasks.forecast.model.last_season import with_last_season
 from ledgerfed.tasks.forecast.model.network import Network, Shared, linear_part
 from ledgerfed.tasks.forecast.model.network_weight import with_network
 from ledgerfed.tasks.forecast.model.own_models import Combined, own_forecast
@@ -86,7 +88,9 @@ class Forecaster:
         together = self._with_global_model(alone, steps)
         for network in self._networks:
             together = with_network(together, network, self.own.panel, self.own.candidates.view)
-        return together, alone
+        if self.own.named is not None:
+            return together, alone
+        return with_last_season(together, alone, self.own.panel, self.trained)
 
     def _with_global_model(self, alone: Combined, steps: int) -> Combined:
         if not self._model.contributors:

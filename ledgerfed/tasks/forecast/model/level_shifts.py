@@ -32,6 +32,7 @@ _FEWEST_SINCE, _FEWEST_BEFORE = 3, 14
 _CYCLES: Final = 3
 """The cycles that a series must have for their profile to be taken out."""
 _WINDOW: Final = 7
+_SEASONS: Final = 52
 _LONGEST_PEAK: Final = 2
 _ABRUPT: Final = 0.7
 """The share of a step that lies between the rows next to it."""
@@ -78,6 +79,27 @@ def level_shift(panel: Panel, seen: int) -> Shift | None:
         return None
     falls = best.factor < 1 or best.amount < 0
     return best if seen - best.row > (LONGEST if falls else _LONGEST_PEAK) * day else None
+
+
+def shift_in_words(panel: Panel, season: int) -> str:
+    """Return since when a series has been at another level, also if it moved slowly; empty if it has not.
+
+    The mean of the last season, or of a week's rows, is held against the median of such means.
+    """
+    rows, width = np.flatnonzero(~np.isnan(panel.target)), max(season, _WINDOW)
+    if len(rows) < _CYCLES * width:
+        return ""
+    sums = np.cumsum(np.append(0.0, panel.target[rows]))
+    means = ((sums[width:] - sums[:-width]) / width)[-_SEASONS * width :]
+    usual = float(np.median(means))
+    change, spread = means[-1] - usual, float(np.median(np.abs(means - usual)))
+    if abs(change) <= max(FAR * spread, 2 * LEAST * abs(usual)):
+        return ""
+    since = len(means) - int(np.flatnonzero((means - usual) / change <= LEAST)[-1])
+    is_share = usual > 0 and change >= -usual
+    size = f"{abs(change / usual):.0%}" if is_share else readable(abs(change))
+    began = panel.frequency.label(panel.times[rows[-min(since + width // 4, len(rows))]])
+    return f"the level began to {'rise' if change > 0 else 'fall'} at about {began}, by {size} so far"
 
 
 def _step(values: Floats, cycle: int, width: int, *, by_factor: bool) -> Shift | None:

@@ -47,7 +47,7 @@ def corrected(paths: Floats, values: Floats, response: Floats, trained: int) -> 
     limited = np.clip(missed[known], -usual, usual)
     frequent = np.clip(fitted, *quantiles(fitted, _RARE, 1 - _RARE))
     cut_off = np.mean(frequent - np.clip(frequent, -usual, usual))  # of skewed errors, the positive ones
-    averages = (1 - _ERRORS_STAY) * _fading(limited + cut_off, _ERRORS_STAY)
+    averages = (1 - _ERRORS_STAY) * fading(limited + cut_off, _ERRORS_STAY)
     seen = np.searchsorted(known, np.arange(len(values)), side="right")
     lately = np.append(0.0, averages)[seen]  # a row without a value changes nothing
     found = np.array(paths)
@@ -66,7 +66,7 @@ def reliability(models: Sequence[Floats], values: Floats) -> Floats:
     found -= values
     found[:, np.isnan(found).any(axis=0)] = 0.0
     for errors in found:
-        errors[:] = _fading(np.cumsum(errors**2, axis=0), _FAILURES_STAY)
+        errors[:] = fading(np.cumsum(errors**2, axis=0), _FAILURES_STAY)
     for ahead, failures in enumerate(found.swapaxes(0, 1), start=1):
         best = failures.min(axis=0)
         counts = np.minimum(1, _TOLERATED * best / np.where(failures > best, failures, 1))
@@ -75,7 +75,7 @@ def reliability(models: Sequence[Floats], values: Floats) -> Floats:
     return found
 
 
-def _fading(values: Floats, stays: float) -> Floats:
+def fading(values: Floats, stays: float) -> Floats:
     """Return for each row Σ stays^k × the value k rows before, along the last axis."""
     found, reach = values.copy(), 1
     while stays**reach > _NOTHING and reach < found.shape[-1]:

@@ -5,8 +5,8 @@ Rules:
   transform and its yearly profile. Of the federation's basis it takes only the names of future covariates;
 - the federation's view has the shared basis, narrowed to the covariates that serve the series;
 - models forecast the series less its yearly profile, on a basis without the waves of the year. The profile
-  also holds the effect of flags (`forecast.model.marked_days`), and an unusual day that is under way
-  (`forecast.model.unusual_days`).
+  also holds the effect of flags (`forecast.model.marked_days`), the bends of other covariates
+  (`forecast.model.bends`), and an unusual day that is under way (`forecast.model.unusual_days`).
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.data.series.frequency import Rule
 from ledgerfed.data.series.standardise import TARGET, log_gain
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.tasks.forecast.model.bends import bent_effect
 from ledgerfed.tasks.forecast.model.marked_days import marked_effect
 from ledgerfed.tasks.forecast.model.narrowing import MOST_LATE, lateness, narrowed, without_year
 from ledgerfed.tasks.forecast.model.unusual_days import usual_days
@@ -130,6 +131,8 @@ def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | N
 
     days = usual_days(panel, seen, np.asarray(flags.any(axis=0)))
     marked = marked_effect(panel, seen, flags, standard, less_mean=model is not None)
+    bent, on_bends = bent_effect(aligned, basis, standard(days.target) - marked, seen)
+    marked = marked + bent
     today = np.nan_to_num(standard(days.today) - standard(days.usual))
     yearly = yearly_profile(less(aligned, marked), basis, scale, seen, model)
     profile = replace(yearly, values=yearly.values + marked + today, guessed=today)
@@ -141,7 +144,7 @@ def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | N
         scale,
         profile,
         seen,
-        days.notes,
+        days.notes + on_bends,
     )
 
 

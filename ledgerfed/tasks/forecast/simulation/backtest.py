@@ -19,7 +19,6 @@ import numpy as np
 
 from ledgerfed.data.gain import Losses
 from ledgerfed.data.regression import Basis
-from ledgerfed.data.regression.design import back
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.arrays import Floats, Integers, Times
 from ledgerfed.data.tables.dataframe import Columns
@@ -28,6 +27,7 @@ from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.tasks.forecast.model.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
 from ledgerfed.tasks.forecast.model.frame import forecast_columns
+from ledgerfed.tasks.forecast.model.last_season import earlier_seasons
 from ledgerfed.tasks.forecast.model.network import Shared
 from ledgerfed.tasks.forecast.model.parallel import each
 from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels, added_models
@@ -170,18 +170,13 @@ def _from_every_row(member: Forecaster, times: Times | Integers, h: int, rows: i
     lag = member.prepared.whole.basis.frequency.season
     tested = slice(member.trained, member.trained + rows)
     together, alone = map(member.in_unit, member.standard_paths(h))
-    naive = _last_season(member.values, lag if lag < member.trained else 1, h)
+    naive = earlier_seasons(member.values, lag if lag < member.trained else 1, h)
     unseen = np.arange(len(times[tested])) >= np.arange(h)[:, None]
     missed = {
         model: np.where(unseen, member.values[tested] - paths[:, tested], np.nan)
         for model, paths in zip(MODELS, (naive, alone, together), strict=True)
     }
     return Losses.of_errors(times[tested], missed)
-
-
-def _last_season(values: Floats, lag: int, steps: int) -> Floats:
-    """Return the value a season or more earlier, known 1 to `steps` rows before, float64 [steps, T]."""
-    return np.array([back(values, lag * -(-step // lag)) for step in range(1, steps + 1)])
 
 
 def forecasts_at(
