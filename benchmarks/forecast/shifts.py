@@ -60,7 +60,7 @@ def generated(part: str) -> Iterator[Case]:
     for factor, length, is_flatter in product(FACTORS, LENGTHS, (False, True)):
         rows, since = drawn(), rng.integers(2 * WEEK, 6 * WEEK + 1)
         done = np.clip((np.arange(len(rows)) - (YEAR - since - length) + 1) / length, 0, 1)[:, None]
-        weekly = (rows.groupby(rows.index.dayofweek).transform("mean") / rows.mean()).to_numpy()
+        weekly = (rows.groupby(rows.index.day_of_week).transform("mean") / rows.mean()).to_numpy()
         after = factor / np.sqrt(weekly) if is_flatter else factor
         kind = f"{'rise' if factor > 1 else 'fall'}{', flatter week' * is_flatter}"
         yield Case(kind, rows * (1 - done + done * after))
