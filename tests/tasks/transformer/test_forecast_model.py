@@ -109,7 +109,7 @@ def test_exported_weights_are_a_members_own_model_that_earns_its_weight(
 
 def test_a_network_of_another_frequency_is_left_out_with_a_note() -> None:
     hourly = replace(repeating(), plan=replace(PLAN, basis=replace(PLAN.basis, period=3600)))
-    assert "trained on rows 1 hour apart" in made(hourly).notes[-1]
+    assert any("trained on rows 1 hour apart" in note for note in made(hourly).notes)
 
 
 def test_other_files_are_no_transformer(exported: Path) -> None:

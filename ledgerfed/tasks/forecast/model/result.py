@@ -29,7 +29,7 @@ class ModelForecast:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A model tried for a forecast: a family's name, or `global`, `transformer`, `chronos-2` or `own`.
+    """A model tried for a forecast: a family's name, or another such as `global`, `chronos-2` or `own`.
 
     `weight` is its share of the forecast and `alone` that of the forecast without the federation, both as
     means over the horizons. `error` is its RMSE in rolling-origin validation, in the target's unit; None if
