@@ -26,7 +26,7 @@ from ledgerfed.tasks.transformer.model.inference import tensors_of
 from ledgerfed.transport.peer import Peer
 
 CYCLE: Final = 37
-"""The days after which `cyclic` repeats; the statistical models look for no such season."""
+"""The days after which `cyclic` repeats; the model families look for no such season."""
 PLAN: Final = ForecastPlan(shared_columns("y", "", DAY, 150), 7, 40, 10, width=4, layers=1, heads=1)
 
 
