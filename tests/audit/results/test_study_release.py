@@ -75,6 +75,11 @@ def possible(rule, shown):
     )
 
 
+def _life_table(page):
+    """Return the life table of a page, whose rows begin with a time."""
+    return page.partition('aria-label="Life table of curves"')[2].partition("</table>")[0]
+
+
 def require_open_to_doubt(shown, rule):
     """No redacted count but 0 follows from a group's size and the cells of all columns."""
     for group, size in zip("abc", shown.table["groups"], strict=False):
@@ -110,7 +115,8 @@ def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subt
     if tables["table"].rows:
         require_open_to_doubt(tables["table"], rule)
     page = str(result_sections(study.results(str))).partition('id="sizes"')[0]
-    cells = re.findall(r"<td>(\d+)(?: \(\d+\.\d\))?</td>", page)
+    untimed = re.sub(r"<td>\d+</td>(?=(<td>[^<]*</td>){3}<td>[^<]*</td></tr>)", "", _life_table(page))
+    cells = re.findall(r"<td>(\d+)(?: \(\d+\.\d\))?</td>", page.replace(_life_table(page), untimed))
     assert not [cell for cell in cells if 0 < int(cell) < rule.min_cell]
     words = " ".join(line for shown in tables.values() for line in table_of(shown).lines())
     assert not [n for n in re.findall(r"(\d+) (?:rows|events|incomplete)", words) if int(n) < rule.min_cell]
