@@ -46,11 +46,12 @@ def own_model(cohort: Cohort, basis: RiskBasis) -> LocalFit:
         return fit_alone(cohort, basis)
     columns = tuple(map(_in_own_units, basis.columns, np.ascontiguousarray(recorded.T)))
     units = replace(basis, columns=columns, limit=basis.limit and OWN_LIMIT)
-    return replace(fit_alone(replace(cohort, design=design_in(cohort.design, units)), units), units=units)
+    own = replace(cohort, design=design_in(cohort.design, units))
+    return replace(fit_alone(own, units, is_lazy=True), units=units)
 
 
-def fit_alone(cohort: Cohort, basis: RiskBasis) -> LocalFit:
-    """Return a ridge model of the member's cases, on the columns that they have."""
+def fit_alone(cohort: Cohort, basis: RiskBasis, *, is_lazy: bool = False) -> LocalFit:
+    """Return a ridge model of the member's cases, on the columns that they have; see `RiskRows.fit`."""
     rows, rotation = cohort.rows(basis), None
     if len(cohort) < len(basis.columns):  # the solution lies in the span of the rows
         rotation = np.linalg.qr(rows.X.T)[0]
@@ -60,7 +61,7 @@ def fit_alone(cohort: Cohort, basis: RiskBasis) -> LocalFit:
     trained, fits = [rows[~fold] for fold in folds], [np.zeros(rows.width)] * len(folds)
     for tried in GRID if len(folds) > 1 else ():
         pairs = zip(trained, fits, strict=True)
-        fits = [train.fit(tried, start, is_lazy=cohort.rules.fits_unlike_sites) for train, start in pairs]
+        fits = [train.fit(tried, start, is_lazy=is_lazy) for train, start in pairs]
         log_odds = np.empty_like(held_out)
         for fold, theta in zip(folds, fits, strict=True):
             log_odds[fold] = rows[fold].log_odds(theta)
