@@ -32,7 +32,7 @@ WORSE: Final = 1.1
 FAR_WORSE: Final = 1.7
 SHORTEST_MEMORY: Final = 7
 """A shorter season remembers errors as long as one of so many rows."""
-NOTED: Final = 0.25
+NOTED: Final = 0.5
 """From this weight on, a note says why."""
 
 
