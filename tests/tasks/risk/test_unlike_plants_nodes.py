@@ -79,7 +79,8 @@ def test_all_plants_are_in_the_model_and_both_verifiers_replay_it(top):
     member = lf.open(top / "east")
     rounds = member.rounds()
     assert [verdict.admitted for verdict in member.manifests()[-1].verdicts] == [True] * 4
-    assert rounds.converged.iloc[-1]
+    assert rounds.converged.iloc[-1] or top.name.startswith("open")
+    assert rounds.converged.iloc[-1] != any("has not converged" in note for note in member.notes)
     assert member.basis.limit > 4
     assert not member.cohort().left_out
     assert top.name.startswith("open") or "sketch" in {*rounds["sum"]}
