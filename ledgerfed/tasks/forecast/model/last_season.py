@@ -18,6 +18,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.regression.design import back
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.forecast.model.idle_rows import idle_rows
@@ -59,11 +60,7 @@ def with_last_season(
 
 def earlier_seasons(values: Floats, lag: int, steps: int) -> Floats:
     """Return the value a season or more earlier, known 1 to `steps` rows before, float64 [steps, T]."""
-    found = np.full((steps, len(values)), np.nan)
-    for ahead, row in enumerate(found, start=1):
-        back = lag * -(-ahead // lag)
-        row[back:] = values[: max(0, len(values) - back)]
-    return found
+    return np.array([back(values, lag * -(-ahead // lag)) for ahead in range(1, steps + 1)])
 
 
 def _mixed(found: Combined, naive: Floats, values: Floats, lag: int, seen: int) -> tuple[Combined, float]:
