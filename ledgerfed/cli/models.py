@@ -63,6 +63,7 @@ def models(
     agg: options.Agg = None,
     timezone: options.Timezone = None,
     country: Country = None,
+    season: options.Season = None,
     sheet: options.Sheet = None,
     export: Annotated[
         Path | None,
@@ -107,7 +108,7 @@ def models(
     steps = None if horizon is None else checked_horizon(horizon)
     if files and directory is None and len(files) == 1 and _is_node(files[0]):
         directory, files = files[0], []
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country), "season": season}
     if history and (files or (series, steps, round_number) != (None, None, None)):
         raise ConfigurationError(
             "--history shows all rounds of a node's network; name no tables, --series, --horizon or --round"

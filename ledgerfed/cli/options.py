@@ -29,6 +29,7 @@ MemberColumn = Annotated[
 Sheet = Annotated[str | None, flag(ReadingKeywords, "sheet")]
 Freq = Annotated[str | None, flag(ReadingKeywords, "freq")]
 Agg = Annotated[str | None, flag(ReadingKeywords, "agg")]
+Season = Annotated[str | None, flag(ReadingKeywords, "season")]
 Timezone = Annotated[str | None, flag(ReadingKeywords, "timezone")]
 KeepUnusual = Annotated[bool, flag(ColumnKeywords, "keep_unusual")]
 Task = Annotated[

@@ -29,8 +29,8 @@ _ALL_ERRORS = "--json has all"
 
 @with_flags(
     "files horizon level target time series hostile rounds output picture keep_unusual as_json task modality",
-    "member_col cases by_modality ignore freq agg timezone country sheet members jobs family privacy epsilon",
-    "delta predictors categories min_events ridge client python option rule top_k",
+    "member_col cases by_modality ignore freq agg timezone country season sheet members jobs family privacy",
+    "epsilon delta predictors categories min_events ridge client python option rule top_k",
 )
 def simulate(
     files: options.Tables = None,
@@ -82,6 +82,7 @@ def simulate(
     agg: options.Agg = None,
     timezone: options.Timezone = None,
     country: Country = None,
+    season: options.Season = None,
     sheet: options.Sheet = None,
     members: Members = None,
     jobs: Jobs = None,
@@ -160,7 +161,7 @@ def simulate(
                 "modality": modality,
                 "by_modality": by_modality or None,
             },
-            **{"member_col": member_col, "cases": cases, "freq": freq, "agg": agg},
+            **{"member_col": member_col, "cases": cases, "freq": freq, "agg": agg, "season": season},
             **{"timezone": timezone, "country": country, "sheet": sheet, "jobs": jobs, "family": family},
             **{name: value for name, value in chosen.items() if name not in of_app},
             "privacy": None if privacy == "open" else privacy,
@@ -189,7 +190,7 @@ def simulate(
 
     mode = require_mode("open" if privacy is None else privacy)
     places = named_places(modality)
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country), "season": season}
     if require_task(task) == NETWORK:
         raise ConfigurationError(
             "name a Flower app with --client FOLDER; other networks are simulated in Python: "
@@ -347,6 +348,7 @@ def compare(
     agg: options.Agg = None,
     timezone: options.Timezone = None,
     country: Country = None,
+    season: options.Season = None,
     sheet: options.Sheet = None,
     member_col: options.MemberColumn = None,
     members: Members = None,
@@ -390,7 +392,7 @@ def compare(
         "ignore": ignore or (),
         "n_members": members,
     }
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country), "season": season}
     asked = Asked(
         files=files or (),
         columns=(target, time, series),

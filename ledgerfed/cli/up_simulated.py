@@ -53,7 +53,7 @@ POLL_SECONDS: Final = 0.5
 END_SECONDS: Final = 20.0
 DECISIONS: Final = "federation.toml"
 TIME: Final = "time"
-_PASSED_ON: Final = ("time", "freq", "agg", "timezone")
+_PASSED_ON: Final = ("time", "freq", "agg", "timezone", "season")
 """The options by which every member reads its own table."""
 _SHOWN: Final = PLAIN | {"founded", "few members", "page", "waiting", SHRUNK}
 
@@ -146,7 +146,7 @@ def _decide(tables: Tables, found: Survey, home: Path) -> None:
     """Write the founders' decisions as `ledgerfed init` does, for free ports."""
     source = tables.source
     own = Source(str(_own_table(tables.names[0])), found.target, TIME)
-    own = replace(own, freq=source.freq, agg=source.agg, timezone=source.timezone)
+    own = replace(own, freq=source.freq, agg=source.agg, timezone=source.timezone, season=source.season)
     decisions = decide(found, None, len(tables.names), source.country)
     decisions = replace(decisions, min_series=1)  # nothing leaves this machine
     port = free_ports(FOUNDER_PORTS, home / DECISIONS)

@@ -17,6 +17,12 @@ from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.versions import rules_of
 
+PRICE_OF_HIDING: Final = (
+    "until there are several sums, forecasts gain less than from open updates; on weekly influenza their "
+    "error was up to 13 % larger"
+)
+"""From docs/measurements/secure-aggregation.md."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Disclosure:
@@ -84,6 +90,8 @@ def _of_series(config: FederationConfig) -> Iterator[str]:
     )
     if config.privacy is None:
         yield "if this site is on the committee, a score of each update, computed on its own rows"
+    else:
+        yield f"the updates are hidden, at a price: {PRICE_OF_HIDING}"
     if config.min_series == 1:
         where = "from its successive updates" if config.privacy is None else "in part even from a small sum"
         yield f"a site with one series has no cover: its newest values can be read {where}"

@@ -8,7 +8,7 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.released import keep_released
 
-OF_SERIES: Final = ("sheet", "freq", "agg", "timezone", "country")
+OF_SERIES: Final = ("sheet", "freq", "agg", "timezone", "country", "season")
 """The fields of a `Source` that only series use."""
 OPTIONS: Final = ("time", "series", "query", *OF_SERIES)
 

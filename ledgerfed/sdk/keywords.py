@@ -44,7 +44,9 @@ def _endpoints(default: str) -> Option:
     return Option(text, written=_REPEATED, read=",".join)
 
 
-_KEEP_UNUSUAL: Final = _of_table("Keep outliers: values many times as large as usual.", default=False)
+_KEEP_UNUSUAL: Final = _of_table(
+    "Keep outliers and stuck runs: values many times as large as usual, or one value for long.", default=False
+)
 _FAMILY: Final = Option(
     "Your local model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
     "which selects one for each series."
@@ -97,6 +99,10 @@ class ReadingKeywords(TypedDict, total=False):
     agg: Annotated[str | None, _of_table("How several rows of one period become one: sum, mean, ...")]
     timezone: Annotated[str | None, _of_table("The local time zone, such as Europe/Berlin.")]
     country: Annotated[str | None, _of_table("Use this country's public holidays, such as DE or DE-BY.")]
+    season: Annotated[
+        str | None,
+        _of_table("A cycle that is not the calendar's, in rows or as '47 minutes'; default: detected."),
+    ]
     sheet: Annotated[str | None, _of_table("The sheet of an Excel workbook; default: detected.")]
 
 

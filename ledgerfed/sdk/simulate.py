@@ -80,6 +80,7 @@ def simulate(
     agg: str | None = None,
     timezone: str | None = None,
     country: str | Mapping[Any, str] | None = None,
+    season: str | float | None = None,
     member_col: str | None = None,
     n_members: int | None = None,
     executor: Executor | None = None,
@@ -113,12 +114,14 @@ def simulate(
             that a member's history is cut into, each for one sum; by default 4.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
         on_progress: is told each step, also of later forecasts; by default a terminal shows them.
-        keep_unusual: use values many times as large as usual; by default they are left out and reported.
+        keep_unusual: use values many times as large as usual, and stuck runs of one value; by default they
+            are left out and reported.
         id_col: the column that names the series, or several; a frame without it is one series.
         freq: the frequency, as a pandas alias such as "MS" or "B"; by default the table's own.
         agg: how several rows of one period become one, such as "sum".
         timezone: the local clock, such as "Europe/Berlin"; by default that of the times.
         country: whose public holidays are used, such as "DE" or "DE-BY"; or a country for each member.
+        season: a cycle that is not the calendar's, in rows or such as "47 minutes"; by default it is found.
         member_col: the column that names each series' member; by default each series is a member.
         n_members: instead of `member_col`, deal the series into so many members.
         executor: fits and forecasts the series in parallel, with the same results. It must stay open while
@@ -149,7 +152,7 @@ def simulate(
         _require_simple_rounds(byzantine, privacy, ledger=ledger)
         rounds = TRANSFORMER_ROUNDS if rounds is None else rounds
     rounds = _rounds(rounds, privacy)
-    timing = Timing(freq, agg, timezone, country).checked()
+    timing = Timing(freq, agg, timezone, country, season).checked()
     grouping, keys = grouped(df, id_col, member_col, n_members)
     grouping.require_few_enough(df, keys, h, ledger=ledger)
     frames = Frames.of(df, keys, time_col, target_col, timing)

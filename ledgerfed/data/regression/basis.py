@@ -3,7 +3,7 @@
 Rules:
 - the columns stand in this order: the target's past, channel terms, calendar terms, intercept;
 - the target's past is some of its lags, for a model of the next row, or the columns of
-  `data.regression.direct`, for a model of any row up to a day ahead;
+  `data.regression.direct` or `data.regression.short_term`, for a model of any row up to a day ahead;
 - the document contains everything that gives a column its meaning, in integers and strings only; its hash is
   the basis id, the schema of every update on it;
 - target and channels are in units of the node's own mean and spread, which never leave it, unless the basis
@@ -20,6 +20,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
+from ledgerfed.data.regression import short_term
 from ledgerfed.data.regression.direct import COLUMNS
 from ledgerfed.data.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
 from ledgerfed.errors import InvalidValueError
@@ -141,6 +142,7 @@ class Basis:
 
     With `ahead`, the number of rows in a day, there are no lags: each row is forecast from 1 to `ahead` rows
     before, on the columns of `data.regression.direct`, so that the model forecasts every horizon directly.
+    With `units`, a number of random features, the columns are those of `data.regression.short_term`.
 
     With a `rule` other than seconds, the grid counts months, business days or steps, and `period` is the mean
     distance of its rows (`series.frequency`).
@@ -162,11 +164,12 @@ class Basis:
     ahead: int = 0
     encodings: tuple[Encoding, ...] = ()
     rule: Rule = Rule.SECONDS
+    units: int = 0
 
     def __post_init__(self) -> None:
         require_range("the period of a basis", self.period, 1, 1 << 40)
         Frequency.of(self.period, self.rule)
-        if self.ahead:
+        if require_range("the units of a basis", self.units, 0, short_term.MOST_UNITS) or self.ahead:
             self._require_known_ahead()
         _require_units(self.target, self.scale, self.centre)
         if self.logarithm and (self.scale or self.centre is not None):
@@ -206,7 +209,11 @@ class Basis:
     @property
     def past(self) -> int:
         """The number of columns for the target's past, which come first."""
-        return len(COLUMNS) if self.ahead else len(self.lags)
+        return len(self._direct_columns) if self.ahead else len(self.lags)
+
+    @property
+    def _direct_columns(self) -> tuple[str, ...]:
+        return short_term.names(self.units) if self.units else COLUMNS
 
     @property
     def observed(self) -> dict[int, ChannelTerm]:
@@ -226,7 +233,7 @@ class Basis:
         """The names of the columns, in order."""
         lags = tuple(f"{self.target}@{lag}" for lag in self.lags)
         if self.ahead:
-            lags = tuple(f"{self.target}: {name}" for name in COLUMNS)
+            lags = tuple(f"{self.target}: {name}" for name in self._direct_columns)
         channels = tuple(term.name for term in self.channels)
         return lags + channels + self.calendar + (("intercept",) if self.intercept else ())
 
@@ -239,8 +246,10 @@ class Basis:
     def reach(self) -> int:
         """How many grid steps a row looks back.
 
-        With `ahead` two days; further values are used if there are any.
+        With `ahead` two days, and with `units` a few rows; further values are used if there are any.
         """
+        if self.units:
+            return max((short_term.RECENT, *(term.lag for term in self.channels)))
         if self.ahead:
             return 2 * self.ahead
         lags = (lag + self.hold for lag in self.lags)
@@ -294,7 +303,7 @@ class Basis:
             "intercept": self.intercept,
             "period": self.period,
             **({} if self.rule is Rule.SECONDS else {"rule": self.rule.value}),
-            "target": target | _set(self, "hold", "logarithm", "ahead", "scale", "centre"),
+            "target": target | _set(self, "hold", "logarithm", "ahead", "scale", "centre", "units"),
         }
 
     @staticmethod

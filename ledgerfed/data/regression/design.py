@@ -15,6 +15,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from ledgerfed.data.regression import short_term
 from ledgerfed.data.regression.basis import (
     AGE,
     ANY,
@@ -128,7 +129,11 @@ def design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
     if found != wanted or panel.rule is not basis.rule:
         raise InvalidValueError(f"{panel.name!r} measures {found}, the basis is for {wanted}")
     y = standardised_target(panel, basis, scale)
-    if basis.ahead:
+    if basis.units:
+        turns, every = short_term.leads(panel.times, basis.ahead), np.arange(len(y))
+        columns = [*short_term.columns(y, panel.times, every, turns, basis.ahead, basis.units).T]
+        counts = short_term.weights(turns)
+    elif basis.ahead:
         turns = leads(panel.times, basis.ahead)
         counts, columns = weights(turns, basis.ahead), [*columns_ahead(y, turns, basis.ahead).T]
     else:

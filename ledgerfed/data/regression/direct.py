@@ -77,25 +77,25 @@ def columns_ahead(values: Floats, ahead: Integers, cycle: int) -> Floats:
 
 def each_column(values: Floats, rows: Integers, ahead: Integers, cycle: int) -> list[Floats]:
     """Return the 13 columns of some `rows`, each in the shape to which these and `ahead` broadcast."""
-    newest, hours = rows - ahead, _hours(values, cycle)
-    usual = _at(hours, rows - cycle * -(-ahead // cycle))
+    newest, hours = rows - ahead, mean_of_days(values, cycle)
+    usual = taken(hours, rows - cycle * -(-ahead // cycle))
     every = np.arange(len(values))
-    day, week = (_at(_mean(values, every, span, cycle), newest) for span in (cycle, 7 * cycle))
-    before = _at(hours, every - cycle)
-    off = [_or(_at(values - before, newest - back), 0.0) for back in range(3)]
-    rise = _or(usual - _at(before, newest), 0.0)
+    day, week = (taken(_mean(values, every, span, cycle), newest) for span in (cycle, 7 * cycle))
+    before = taken(hours, every - cycle)
+    off = [otherwise(taken(values - before, newest - back), 0.0) for back in range(3)]
+    rise = otherwise(usual - taken(before, newest), 0.0)
     same = [rows - span * -(-ahead // span) for span in (cycle, 7 * cycle)]
-    then = [_or(_at(values, row), usual) for row in same]
-    rises = [_or(_at(values, row) - _at(values, row - ahead), rise) for row in same]
+    then = [otherwise(taken(values, row), usual) for row in same]
+    rises = [otherwise(taken(values, row) - taken(values, row - ahead), rise) for row in same]
     fading = [off[0] * np.exp(-ahead / (share * cycle)) for share in _FADING]
     soon = np.exp(-(ahead - 1) / _SOON)
     return [usual, *then, day, week, *fading, *(soon * column for column in (*off, rise, *rises))]
 
 
-def _hours(values: Floats, cycle: int) -> Floats:
+def mean_of_days(values: Floats, cycle: int) -> Floats:
     """Return the mean of each row's value and those at the same time of the days before, float64 [T]."""
-    past = _at(values, np.arange(len(values))[:, None] - cycle * np.arange(DAYS))
-    return _divided(np.nan_to_num(past).sum(axis=1), (~np.isnan(past)).sum(axis=1))
+    past = taken(values, np.arange(len(values))[:, None] - cycle * np.arange(DAYS))
+    return divided(np.nan_to_num(past).sum(axis=1), (~np.isnan(past)).sum(axis=1))
 
 
 def _mean(values: Floats, newest: Integers, span: int, cycle: int) -> Floats:
@@ -105,16 +105,19 @@ def _mean(values: Floats, newest: Integers, span: int, cycle: int) -> Floats:
     sums, counts = (
         np.concatenate([[0], np.cumsum(part)]) for part in (np.nan_to_num(values), ~np.isnan(values))
     )
-    return _divided(sums[stop] - sums[start], counts[stop] - counts[start])
+    return divided(sums[stop] - sums[start], counts[stop] - counts[start])
 
 
-def _divided(sums: Floats, counts: Integers) -> Floats:
+def divided(sums: Floats, counts: Integers) -> Floats:
+    """Return means from `sums` and `counts`; NaN where there is nothing to count."""
     return np.where(counts > 0, sums / np.maximum(counts, 1), np.nan)
 
 
-def _at(values: Floats, rows: Integers) -> Floats:
+def taken(values: Floats, rows: Integers) -> Floats:
+    """Return the values [T] of some `rows`, in their shape; NaN for a row before the first."""
     return np.where(rows >= 0, values[np.maximum(rows, 0)], np.nan)
 
 
-def _or(values: Floats, other: Floats | float) -> Floats:
+def otherwise(values: Floats, other: Floats | float) -> Floats:
+    """Return the values, and the `other` where they are NaN."""
     return np.where(np.isnan(values), other, values)

@@ -9,6 +9,7 @@ from typing import Final
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import MAX_HARMONIC, PAST, VARIATION, WEEKDAYS, ChannelTerm, fourier
 from ledgerfed.data.regression.observed import Observed
+from ledgerfed.data.regression.short_term import FEWEST_UNITS, MOST_UNITS
 from ledgerfed.data.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
@@ -40,13 +41,15 @@ def shared_columns(
     observed: Sequence[Observed] = (),
     encodings: Sequence[Encoding] = (),
     yearly: bool = False,
+    short_term: bool = False,
 ) -> Basis:
     """Return the columns of the shared model, for rows of a frequency, or `step` seconds apart.
 
     `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
     from what is known that long before (`data.regression.direct`); others row by row, from `lagged_columns`.
     Of the `encodings`, those are kept whose modality has a feature in `observed`. With `yearly`, the waves
-    of the year are columns too, as far as the rows allow.
+    of the year are columns too, as far as the rows allow. With `short_term`, rows shorter than an hour are
+    forecast directly too, with as many random features as the rows allow (`data.regression.short_term`).
     Raises:
         InvalidValueError: the rows are too few for `observed`, or a modality in it has no encoding.
     """
@@ -60,6 +63,11 @@ def shared_columns(
         direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // HOUR)
         if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
             return direct
+    if short_term and frequency.within_day and frequency.period < HOUR and not DAY % frequency.period:
+        weekend = WEEKDAYS[5:] * (rows * frequency.period >= 2 * WEEK)
+        least = replace(plain, calendar=weekend, ahead=DAY // frequency.period, units=FEWEST_UNITS)
+        if (room := (rows - least.reach) // ROWS_PER_COLUMN - least.width) >= 0:
+            return replace(least, units=min(MOST_UNITS, FEWEST_UNITS + room))
     lagged = lagged_columns(plain, rows)
     return _with_year(lagged, rows) if yearly else lagged
 
@@ -123,7 +131,7 @@ def lagged_columns(basis: Basis, rows: int) -> Basis:
         complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags
         if not lags or complete >= ROWS_PER_COLUMN * columns:
             lags.append(lag)
-    lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0)
+    lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0, units=0)
     return replace(lagged, calendar=calendar, intercept=WEEKDAYS[0] not in calendar)
 
 

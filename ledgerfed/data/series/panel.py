@@ -78,7 +78,8 @@ class Panel:
     `period` is the mean grid step in seconds, and `rule` what the grid counts (`series.frequency`). `times`
     are datetime64[s] [T], `target` float64 [T] with NaN where it is missing; `target_name` and `unit` say
     what it measures. With a `zone`, the times of panel and modalities are wall times of that clock
-    (`series.zones`); a series of dates has none.
+    (`series.zones`); a series of dates has none. `cycle` is the number of rows in a season that the member
+    has named, or 0.
     """
 
     name: str
@@ -90,6 +91,7 @@ class Panel:
     modalities: tuple[Modality, ...] = ()
     rule: Rule = Rule.SECONDS
     zone: Zone | None = None
+    cycle: float = 0.0
 
     def __post_init__(self) -> None:
         require_names(f"the modalities of {self.name!r}", tuple(m.name for m in self.modalities), least=0)

@@ -16,7 +16,7 @@ from the rows (`tables.dataframe`).
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
@@ -123,11 +123,12 @@ def to_panels(
     grid.require_most(valued)
     series, newest = _without_far_rows(dated, series, keep=wanted.keep_unusual)
     covariates = tuple(covariates_of(series, frequency, newest))  # 4
-    countries = _countries(as_read, wanted, frequency, remarks)
+    countries, cycle = _countries(as_read, wanted, frequency, remarks), timing.cycle(frequency)
 
     def on_grid(one: SeriesRows) -> Panel:  # 5
         others = _modalities(one, [covariate for covariate in covariates if covariate.modality != PAST])
         panel = one.panel(frequency, wanted.target, wanted.unit, others, wanted.horizon)
+        panel = replace(panel, cycle=cycle) if cycle else panel
         panel = _with_observed(panel, one, [c for c in covariates if c.modality == PAST])
         return with_public_holidays(panel, countries[one.name]) if countries else panel
 

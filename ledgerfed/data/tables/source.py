@@ -43,13 +43,14 @@ class Source:
     timezone: str | None = None
     country: str | None = None
     sheet: str | None = None
+    season: str | None = None
 
     @property
     def timing(self) -> Timing:
         """What the member says about the table's times."""
         from ledgerfed.data.tables.timing import Timing
 
-        return Timing(self.freq, self.agg, self.timezone, self.country)
+        return Timing(self.freq, self.agg, self.timezone, self.country, self.season)
 
     def read(self) -> Table:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""

@@ -42,12 +42,14 @@ class Timing:
     `1 month`, or a whole number for counted rows. `agg` says how several rows of one period become one, such
     as `sum`. `timezone` names the member's local clock, such as `Europe/Berlin`, and `country` whose public
     holidays apply, such as `DE` or `DE-BY`; in a simulation it may give one for each series, by name.
+    `season` is the length of a cycle that is not the calendar's: rows, or words such as `47 minutes`.
     """
 
     freq: str | int | pd.DateOffset | None = None
     agg: str | None = None
     timezone: str | None = None
     country: str | Mapping[str, str] | None = None
+    season: str | float | None = None
 
     def checked(self) -> Timing:
         """Return the options; InvalidValueError: one has no meaning, and the message gives examples."""
@@ -57,10 +59,26 @@ class Timing:
             raise InvalidValueError(f"agg is one of {', '.join(AGGREGATES)}; got {self.agg!r}")
         if self.timezone is not None:
             Zone.named(str(self.timezone))
+        if self.season is not None:
+            _read_season(self.season)
         countries = self.country.values() if isinstance(self.country, Mapping) else [self.country]
         for country in {str(country) for country in countries if country is not None}:
             require_country(country)
         return self
+
+    def cycle(self, frequency: Frequency) -> float:
+        """Return the rows in the `season`, 0 without one; InvalidValueError: it does not suit such rows."""
+        if self.season is None:
+            return 0.0
+        span = _read_season(self.season)
+        if isinstance(span, float):
+            return span
+        if span.rule is not frequency.rule or span.count < 2 * frequency.count:
+            raise InvalidValueError(
+                f"season is {self.season!r}, and there is a row every {frequency}; give two rows or more, in "
+                "such units or as a number of rows"
+            )
+        return span.count / frequency.count
 
     @property
     def frequency(self) -> Frequency | None:
@@ -71,6 +89,18 @@ class Timing:
     def zone(self) -> Zone | None:
         """The clock that `timezone` names."""
         return None if self.timezone is None else Zone.named(str(self.timezone))
+
+
+def _read_season(season: object) -> Frequency | float:
+    """Return a season as a span or a number of rows; InvalidValueError: it is neither."""
+    text = str(season).strip()
+    if re.fullmatch(r"[0-9]{1,7}(\.[0-9]+)?", text) and float(text) >= 2:
+        return float(text)
+    if span := Frequency.from_words(text):
+        return span
+    raise InvalidValueError(
+        f"season is a number of rows from 2 on, or a time such as '47 minutes'; got {season!r:.80}"
+    )
 
 
 def read_freq(freq: object) -> tuple[Frequency, pd.DateOffset | None]:

@@ -30,7 +30,7 @@ def decide(
 ) -> Decisions:
     """Return what founders with such a table, and modalities with these `encodings`, would decide first.
 
-    `country` and `yearly` are set only where they change the basis.
+    `country`, `yearly` and `short_term` are set only where they change the basis.
     """
     frequency = found.frequency
     decisions = Decisions(
@@ -50,8 +50,8 @@ def decide(
         rule=frequency.rule,
         country=(country or "") if has_holidays(frequency) else "",
     )
-    yearly = replace(decisions, yearly=True, encodings=tuple(encodings)).tells_variation
-    return replace(decisions, yearly=yearly)
+    fullest = replace(decisions, yearly=True, short_term=True, encodings=tuple(encodings))
+    return replace(decisions, yearly=fullest.tells_variation, short_term=bool(fullest.basis().units))
 
 
 def are_people(found: Survey) -> bool:

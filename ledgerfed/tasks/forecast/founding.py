@@ -78,7 +78,8 @@ def _as_founded(decisions: Decisions, basis: Basis, tell: Reporter) -> Decisions
     if {term for covariate in decisions.observed for term in covariate.terms()} != {*basis.observed.values()}:
         tell("note", "`observed` has changed since the founding; the covariates of the founding hold")
     yearly = VARIATION in basis.calendar  # partners who join later are told what it discloses
-    return replace(decisions, observed=observed_in(basis), encodings=basis.encodings, yearly=yearly)
+    decisions = replace(decisions, yearly=yearly, short_term=bool(basis.units))
+    return replace(decisions, observed=observed_in(basis), encodings=basis.encodings)
 
 
 def _require_features(rows: MemberRows, decisions: Decisions) -> None:

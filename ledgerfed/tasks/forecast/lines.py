@@ -45,6 +45,9 @@ _YEARLY: Final = f"""\
 # With the next line, {VARIATION_IS_TOLD}.
 yearly = true  # members share their yearly seasonality, so that one with a short history gets it too
 """
+_SHORT_TERM: Final = """\
+short_term = true  # the global model is not linear in the newest values, and serves from the first hours on
+"""
 _OBSERVED: Final = """\
 observed = [  # known up to the present, and used so many rows later; a member may lack them
 {}]
@@ -80,7 +83,7 @@ def series_text(decisions: Decisions, of_every: str, size: int | None = None) ->
         "unit": _line(decisions, "unit"),
         "horizon": _line(decisions, "horizon"),
         "magnitude": _magnitude_text(decisions.magnitude, size),
-        "calendar": country + yearly,
+        "calendar": country + yearly + _SHORT_TERM * decisions.short_term,
         "observed": _observed_text(decisions.observed),
         "of_every": of_every,
     }

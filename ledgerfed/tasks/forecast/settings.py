@@ -27,7 +27,14 @@ LONGEST_STEP: Final = 100 * YEAR
 VARIATION_IS_TOLD: Final = (
     "updates also disclose the ratio of a series' spread to its level, but neither the level nor the spread"
 )
-_USUAL: Final = {"observed": [], "encodings": [], "rule": Rule.SECONDS.value, "country": "", "yearly": False}
+_USUAL: Final = {
+    "observed": [],
+    "encodings": [],
+    "rule": Rule.SECONDS.value,
+    "country": "",
+    "yearly": False,
+    "short_term": False,
+}
 """Keys that are written only if they have another value: earlier releases refuse them."""
 
 
@@ -58,6 +65,7 @@ class Decisions(Settings):
     rule: Rule = Rule.SECONDS
     country: str = ""
     yearly: bool = False
+    short_term: bool = False
 
     def __post_init__(self) -> None:
         self.require_terms()
@@ -68,7 +76,7 @@ class Decisions(Settings):
         require_range("horizon", self.horizon, 1, MOST_HORIZON)
         require_range("every", self.every, 1, LONGEST_STEP)
         require_range("min_series", self.min_series, 1, MAX_SERIES)
-        for what in ("logarithm", "yearly"):
+        for what in ("logarithm", "yearly", "short_term"):
             if not isinstance(getattr(self, what), bool):
                 raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
         self._require_calendar()
@@ -144,6 +152,7 @@ class Decisions(Settings):
             observed=self.observed,
             encodings=self.encodings,
             yearly=self.yearly,
+            short_term=self.short_term,
         )
 
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:

@@ -31,7 +31,7 @@ from ledgerfed.tasks.forecast.files import EXTENT
 
 SHRUNK: Final = "shrunk"
 """The name of the event."""
-_NO_MATTER: Final = ("place", "country")
+_NO_MATTER: Final = ("place", "country", "season")
 
 
 @dataclass(frozen=True, slots=True)

@@ -88,10 +88,20 @@ def test_a_run_is_named_and_left_out_unless_it_is_confirmed():
 
 
 def test_a_few_words_among_numbers_are_missing_with_a_note(tmp_path):
-    cells = [*READINGS[:50], "unavailable", "Low", *READINGS[:50]]
+    cells = [*READINGS[:50], "unavailable", "off", *READINGS[:50]]
     found = read_files(file_of(tmp_path, cells))
     assert found.frame["power"].count() == 100
-    assert "line 52: 'unavailable', line 53: 'Low' are no numbers; left out" in " ".join(found.notes)
+    assert "line 52: 'unavailable', line 53: 'off' are no numbers; left out" in " ".join(found.notes)
+
+
+@pytest.mark.parametrize("others", [[], ["unavailable"]])
+def test_low_and_high_are_the_limits_of_their_series(tmp_path, others):
+    found = read_files(file_of(tmp_path, [*READINGS[:50], "Low", "HIGH", "low", *others, *READINGS[:50]]))
+    numbers, notes = [float(cell) for cell in READINGS[:50]], " ".join(found.notes)
+    assert found.frame["power"].to_list()[50:53] == [min(numbers), max(numbers), min(numbers)]
+    assert "2 cells with 'Low' got the least number" in notes
+    assert "1 cell with 'HIGH' got the largest number" in notes
+    assert ("'unavailable' is no number; left out" in notes) == bool(others)
 
 
 @pytest.mark.parametrize("others", [["off"] * 11, ["3O1.5"]], ids=["many", "a mistyped number"])

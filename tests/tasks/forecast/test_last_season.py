@@ -49,7 +49,9 @@ def test_calm_weeks_and_a_named_family_keep_their_models():
 def test_a_weight_follows_only_from_rows_before_the_origin():
     values = np.random.default_rng(0).normal(size=80)
     paths, changed = np.full((9, 80), 2.0), np.where(np.arange(80) < 60, values, 50.0)
-    before, after = (_shares(paths, earlier_seasons(one, 7, 9), one, 7) for one in (values, changed))
+    before, after = (
+        _shares(paths, earlier_seasons(one, 7, 9), one, 7, Frequency(DAY)) for one in (values, changed)
+    )
     origins = np.arange(80) - np.arange(1, 10)[:, None]
     assert 0 < before[origins < 60].mean() < 1
     assert np.array_equal(before[origins < 60], after[origins < 60])
@@ -67,6 +69,10 @@ def test_noise_walks_and_the_calendar_have_no_cycle_of_their_own():
     rng, hours = np.random.default_rng(0), np.arange(2000)
     assert not any(own_cycle(one, Frequency(60)) for one in rng.normal(size=(20, 500)))
     assert not any(own_cycle(one.cumsum(), Frequency(60)) for one in rng.normal(size=(20, 500)))
+    weeks = np.resize(WEEK, (200, 70)) + rng.normal(0, 200, (200, 70))
+    assert not any(own_cycle(one, Frequency(DAY)) for one in weeks)
+    both = 3 * np.sin(hours * 2 * np.pi / 24) + np.sin(hours * 2 * np.pi / 31)
+    assert own_cycle(both, Frequency(HOUR)) == 31
     assert own_cycle(np.sin(hours * 2 * np.pi / 24), Frequency(HOUR)) == 0
     assert own_cycle(np.sin(hours * 2 * np.pi / 365.25), Frequency(DAY)) == 0
     assert own_cycle(np.where(hours % 50, np.sin(hours * 2 * np.pi / 31), np.nan), Frequency(HOUR)) == 31
@@ -89,3 +95,37 @@ def test_a_load_that_rises_on_both_sides_of_a_temperature():
         16, abs=1
     )
     assert "bends" not in forecast(500 + 20 * degrees, 7, columns={"degrees": degrees})[2]
+
+
+def test_a_cycle_of_no_whole_number_of_rows_is_averaged_over_several():
+    press = 100 + 30 * np.sin(np.arange(900) * 2 * np.pi / 23.4) ** 3
+    error, found, _ = forecast(press, 60, "min", 0.08)
+    (cycle,) = (part for part in found.parts if part.name == "own_cycle")
+    assert cycle.parameters == pytest.approx({"rows": 23.4, "cycles": 8}, abs=0.11)
+    assert error < 0.045
+
+
+@pytest.mark.parametrize("season", [61, "61", "122 minutes"])
+def test_a_named_season_is_used_where_none_is_found(season):
+    faint = 100 + np.resize(np.random.default_rng(3).normal(0, 5, 61), 1000)
+    unnamed, _, notes = forecast(faint, 61, "2min", 0.08)
+    assert "repeats" not in notes
+    named, _, notes = forecast(faint, 61, "2min", 0.08, season=season)
+    assert "it repeats every 122 minutes" in notes
+    assert named < 0.75 * unnamed
+
+
+@pytest.mark.parametrize("season", [1, "soon", "1 minute", "2 months", True])
+def test_a_season_without_a_meaning_is_refused(season):
+    with pytest.raises(lf.LedgerFedError, match="season is"):
+        forecast(np.resize(WEEK, 100), 5, "min", season=season)
+
+
+def test_a_season_that_the_series_has_not_had_twice_gets_a_note():
+    assert "the season of 80 minutes is not used" in forecast(np.resize(WEEK, 100), 5, "min", season=80)[2]
+
+
+def test_two_weeks_after_a_fall_no_trend_of_it_is_left():
+    error, found, _ = forecast(fallen(350), 7)
+    truth = fallen(350)[-7:]
+    assert error < 1.4 * np.abs(found.naive - truth).mean() / truth.mean()

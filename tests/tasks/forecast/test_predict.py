@@ -61,7 +61,7 @@ def test_a_series_that_has_just_moved_to_another_level_gets_a_note():
     risen[-14:] *= 1.5
     said = forecast_all((replace(north, target=risen), south), BASIS, MODEL, 3).notes
     assert len(said) == 1
-    assert said[0].startswith("north: the newest 14 values are 48% higher than the 56 before")
+    assert said[0].startswith("north: the level began to rise at about 2025-07-05, by 46% so far")
 
 
 def test_a_series_that_never_changes_has_not_moved():

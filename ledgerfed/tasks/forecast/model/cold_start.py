@@ -4,7 +4,7 @@ Rules:
 - a forecast needs ten values, and two weeks of days: with fewer, its error cannot be estimated. Of months,
   quarters and years it needs six values, and their season is left to `forecast.model.yearly`;
 - the global model is taken as it is, from two seasons on. Where it needs values before the first one, the
-  first season is repeated.
+  first season is repeated. One on the columns of `data.regression.short_term` needs no season.
 """
 
 from __future__ import annotations
@@ -38,13 +38,10 @@ def fewest_values(frequency: Frequency | int) -> int:
     return FEWEST_VALUES if frequency.within_day else max(2 * frequency.season, FEWEST_VALUES)
 
 
-def _cycle(panel: Panel) -> int:
-    return 1 if panel.rule is Rule.MONTHS else panel.frequency.season
-
-
 def shared_paths(view: View, model: GlobalModel, steps: int) -> Floats:
     """Return the global model's forecasts of each row, made 1 to `steps` rows before; float64 [steps, T]."""
-    panel, basis, cycle = view.panel, view.basis, _cycle(view.panel)
+    panel, basis = view.panel, view.basis
+    cycle = 1 if basis.units or panel.rule is Rule.MONTHS else panel.frequency.season
     if (~np.isnan(panel.target[: view.seen])).sum() < 2 * cycle:
         return np.full((steps, len(panel)), np.nan)
     before = cycle * -(-basis.reach // cycle)

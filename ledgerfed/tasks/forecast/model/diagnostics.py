@@ -16,7 +16,8 @@ from ledgerfed.data.series.arrays import Floats, Times
 from ledgerfed.data.series.bounds import bounds
 from ledgerfed.data.series.closed_days import ClosedDays, closed_days
 from ledgerfed.data.series.frequency import DAY, YEAR, Frequency, Rule
-from ledgerfed.tasks.forecast.model.level_shifts import LEAST
+from ledgerfed.tasks.forecast.model.last_season import NAIVE
+from ledgerfed.tasks.forecast.model.level_shifts import LEAST, shift_in_words
 from ledgerfed.tasks.forecast.model.narrowing import MOST_LATE, lateness
 from ledgerfed.tasks.forecast.model.restating import restated
 from ledgerfed.tasks.forecast.model.result import Forecast
@@ -24,6 +25,8 @@ from ledgerfed.tasks.forecast.model.training.local import until
 
 RARELY: Final = 0.02
 """Up to this share of values, a zero says that a day was unlike others."""
+_MATTERS, NOTED = 0.1, 0.5
+"""From these weights of last season's value on, a note names a shift, and that weight."""
 _NEWEST: Final = 2
 _BEFORE: Final = 8
 """A level shift is sought between the `_NEWEST` seasons and so many before them."""
@@ -35,8 +38,8 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
     """Yield what the table lacked, and what else a reader of the forecast should know."""
     if found.rests:
         yield found.rests
-    if (change := moved(panel)) and moved(restated(until(panel, 0), 0)[0]):  # else that has its own note
-        yield change
+    if shifted := _about_shift(panel, found):
+        yield shifted
     yield from _at_bounds(panel, found)
     closed, late = closed_days(panel), rows_late(panel, found.after)
     if closed != ClosedDays():
@@ -57,6 +60,21 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
             f"too few rows to measure errors beyond horizon {found.measured}; from there on the width "
             "of the prediction intervals is extrapolated, and may be too little"
         )
+
+
+def _about_shift(panel: Panel, found: Forecast) -> str:
+    """Return since when the level is another one, and what last season's value counts; often nothing."""
+    naive = next((part for part in found.parts if part.name == NAIVE and part.weight >= _MATTERS), None)
+    if not (change := moved(panel)) and naive is None:
+        return ""
+    past = restated(until(panel, 0), 0)[0]  # an abrupt shift has its own note
+    said = [shift_in_words(past, max(panel.frequency.cycles, default=1)) or (moved(past) and change)]
+    if naive is not None and naive.weight >= NOTED:
+        value = "the last value" if naive.parameters["rows"] == 1 else "last season's value"
+        said.append(
+            f"{value} has lately done better than the models, and has {naive.weight:.0%} of the weight"
+        )
+    return "; ".join(filter(None, said))
 
 
 def _at_bounds(panel: Panel, found: Forecast) -> Iterator[str]:

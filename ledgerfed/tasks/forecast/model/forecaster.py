@@ -5,7 +5,8 @@ Rules:
 - together, the global model joins them (`forecast.model.global_model`). A young series that borrows the
   federation's yearly profile has its own models fitted again, to the series less that profile;
 - a network joins them in place of the global model, or after it (`forecast.model.network_weight`);
-- last season's value joins both, unless a family is named (`forecast.model.last_season`);
+- a cycle of the series' own and last season's value join both (`forecast.model.own_cycle`,
+  `forecast.model.last_season`). A named family is joined only by a cycle that is named too;
 - before the first certified round both are the same.
 """
 
@@ -30,6 +31,7 @@ from ledgerfed.tasks.forecast.model.intervals import optimism
 from ledgerfed.tasks.forecast.model.last_season import with_last_season
 from ledgerfed.tasks.forecast.model.network import Network, Shared, linear_part
 from ledgerfed.tasks.forecast.model.network_weight import with_network
+from ledgerfed.tasks.forecast.model.own_cycle import with_own_cycle
 from ledgerfed.tasks.forecast.model.own_models import Combined, own_forecast
 from ledgerfed.tasks.forecast.model.restating import restated
 from ledgerfed.tasks.forecast.model.result import Part
@@ -88,9 +90,11 @@ class Forecaster:
         together = self._with_global_model(alone, steps)
         for network in self._networks:
             together = with_network(together, network, self.own.panel, self.own.candidates.view)
+        if self.own.named is None or self.own.panel.cycle:
+            together, alone = with_own_cycle(together, alone, self.own.panel, self.trained)
         if self.own.named is not None:
             return together, alone
-        return with_last_season(together, alone, self.own.panel, self.trained)
+        return with_last_season(together, alone, self.own.panel, self.own.candidates.view)
 
     def _with_global_model(self, alone: Combined, steps: int) -> Combined:
         if not self._model.contributors:

@@ -3,7 +3,7 @@
 Rules:
 - the global model is personalised to the series (`forecast.model.personalisation`). A series that is too
   short for that takes it as it is (`forecast.model.cold_start`);
-- its weight starts at PRIOR and follows the same validation as a member's families;
+- its weight starts at PRIOR, and moves to the one with the least squared error on the validated rows;
 - a future covariate that has never varied in the series, such as its first holiday, has the global model's
   effect in all forecasts.
 """
@@ -36,11 +36,13 @@ from ledgerfed.tasks.forecast.model.training.local import (
     prepare,
     windows,
 )
-from ledgerfed.tasks.forecast.model.validation import unseen_errors, weights
+from ledgerfed.tasks.forecast.model.validation import SPREAD, stacked, unseen_errors
 from ledgerfed.tasks.forecast.model.views import View
 
 PRIOR: Final = 1 / 3
 """The weight of the global model before validation."""
+SHORT_TERM: Final = 2 / 3, 0.2
+"""The same and its spread for one with random features, which no family of a member resembles."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -65,11 +67,12 @@ def federated(view: View, model: GlobalModel, own: Combined, own_view: View) -> 
     """Return a member's `own` forecasts, made in `own_view`, combined with those of the global model."""
     steps, y = len(own.paths), own_view.y
     whole, early, note = _by_global_model(view, model, own.cut, steps)
-    shares, tried, error = np.tile([[1 - PRIOR], [PRIOR]], steps), own.tried, None
+    prior, spread = SHORT_TERM if view.basis.units else (PRIOR, SPREAD)
+    shares, tried, error = np.tile([[1 - prior], [prior]], steps), own.tried, None
     if own.tried is not None:
         pair = [own_view.adjusted(own.tried), own_view.adjusted(view.expected(early.paths))]
         errors = [unseen_errors(paths, y[: view.seen], own.cut) for paths in pair]
-        shares = weights(errors, [1 - PRIOR, PRIOR])
+        shares = stacked(errors[0], errors[1], prior, spread)
         tried, error = (
             own_view.in_unit(averaged(pair, shares, y)),
             validation_error(view, early.paths, own.cut),

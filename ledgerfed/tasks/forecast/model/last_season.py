@@ -1,9 +1,13 @@
 """Lets last season's value take over while it has lately been more accurate than the models.
 
 Rules:
-- the season is the longest of the calendar that the series has had twice, or a single row. A cycle of the
-  series' own (`forecast.model.own_cycle`) is a second candidate;
-- both are judged at each origin by their absolute errors up to the horizon, over about the last half season;
+- the season is the longest of the calendar that the series has had twice, or a single row. An unusual day is
+  neither repeated nor judged (`forecast.model.unusual_days`);
+- both are judged at each origin by their absolute errors as shares of the level, over about half a season
+  and seven rows at least. In a week of shorter rows, the errors of that day last week count as much again;
+- where the season is a week or less, and the level much further from the usual one than it tends to be,
+  the models' errors count up to MOST_DOUBT times, since they return to the old level. The newest errors
+  then suffice, too: those of last season's value end abruptly, a season after the shift;
 - last season's value has no weight until the models' errors are WORSE times its own, and all from FAR_WORSE
   on. So calm weeks keep the models, which are then clearly better on average;
 - intermittent demand keeps its models: a zero has the least absolute error there, and is no mean.
@@ -19,43 +23,44 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.regression.design import back
+from ledgerfed.data.regression.short_term import recent_mean
 from ledgerfed.data.series import Panel
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.frequency import Frequency, Rule
 from ledgerfed.tasks.forecast.model.idle_rows import idle_rows
-from ledgerfed.tasks.forecast.model.level_shifts import shift_in_words
-from ledgerfed.tasks.forecast.model.own_cycle import own_cycle
 from ledgerfed.tasks.forecast.model.own_models import Combined
 from ledgerfed.tasks.forecast.model.residuals import fading
-from ledgerfed.tasks.forecast.model.result import Part
+from ledgerfed.tasks.forecast.model.result import Part, with_part
+from ledgerfed.tasks.forecast.model.views import View
 
-NAIVE, CYCLE = "seasonal_naive", "own_cycle"
-WORSE: Final = 1.1
+NAIVE: Final = "seasonal_naive"
+WORSE: Final = 1.3
 FAR_WORSE: Final = 1.7
+FAR, MOST_DOUBT = 2.5, 3.0
+"""From so many usual distances on, a level is another one; and the most that errors then count."""
+_SOONER: Final = 3.5
+"""How many times sooner the newest errors are forgotten."""
+_SEASONS: Final = 52
+"""About so many make the usual level."""
 SHORTEST_MEMORY: Final = 7
 """A shorter season remembers errors as long as one of so many rows."""
-NOTED: Final = 0.5
-"""From this weight on, a note says why."""
 
 
 def with_last_season(
-    together: Combined, alone: Combined, panel: Panel, seen: int
+    together: Combined, alone: Combined, panel: Panel, view: View
 ) -> tuple[Combined, Combined]:
-    """Return the forecasts of a series with the federation and without; `seen` rows were trained on."""
+    """Return the forecasts of a series with the federation and without; `view` is its member's own."""
+    seen = view.seen
     past = panel.target[:seen]
     if idle_rows(past, panel.frequency.cycles, seen, 0)[0].all():
         return together, alone
-    season = max((rows for rows in panel.frequency.cycles if 2 * rows < seen), default=1)
-    for name, lag in ((NAIVE, season), (CYCLE, own_cycle(past, panel.frequency))):
-        if lag:
-            naive = earlier_seasons(panel.target, lag, len(alone.paths))
-            local, own_share = _mixed(alone, naive, panel.target, lag, seen)
-            found, share = (
-                (local, own_share) if together is alone else _mixed(together, naive, panel.target, lag, seen)
-            )
-            notes = (_why(name, lag, share, panel.head(seen)),) if share >= NOTED else ()
-            parts = _with_part(found.parts, Part(name, share, own_share, parameters={"rows": lag}))
-            together, alone = replace(found, parts=parts, notes=found.notes + notes), local
-    return together, alone
+    lag = max((rows for rows in panel.frequency.cycles if 2 * rows < seen), default=1)
+    panel = replace(panel, target=view.values) if panel.frequency.within_day else panel
+    naive = earlier_seasons(panel.target, lag, len(alone.paths))
+    local, own_share = _mixed(alone, naive, panel, lag, seen)
+    found, share = (local, own_share) if together is alone else _mixed(together, naive, panel, lag, seen)
+    parts = with_part(found.parts, Part(NAIVE, share, own_share, parameters={"rows": lag}))
+    return replace(found, parts=parts), local
 
 
 def earlier_seasons(values: Floats, lag: int, steps: int) -> Floats:
@@ -63,11 +68,11 @@ def earlier_seasons(values: Floats, lag: int, steps: int) -> Floats:
     return np.array([back(values, lag * -(-ahead // lag)) for ahead in range(1, steps + 1)])
 
 
-def _mixed(found: Combined, naive: Floats, values: Floats, lag: int, seen: int) -> tuple[Combined, float]:
+def _mixed(found: Combined, naive: Floats, panel: Panel, lag: int, seen: int) -> tuple[Combined, float]:
     """Return the forecasts with the `naive` ones mixed in, and their mean weight after the `seen` rows."""
 
     def mixed(paths: Floats) -> tuple[Floats, Floats]:
-        shares = _shares(paths, naive, values, lag)
+        shares = _shares(paths, naive, panel.target, lag, panel.frequency)
         return np.where(shares > 0, paths + shares * (naive - paths), paths), shares
 
     paths, shares = mixed(found.paths)
@@ -75,35 +80,63 @@ def _mixed(found: Combined, naive: Floats, values: Floats, lag: int, seen: int) 
     return replace(found, paths=paths, tried=tried), float(coming.mean()) if coming.size else 0.0
 
 
-def _shares(paths: Floats, naive: Floats, values: Floats, lag: int) -> Floats:
+def _shares(paths: Floats, naive: Floats, values: Floats, lag: int, frequency: Frequency) -> Floats:
     """Return the weight of the naive forecast [steps, T], from the errors that were known at its origin."""
-    memory, has_both = max(lag, SHORTEST_MEMORY) / 2, ~np.isnan(paths + naive)
-    judged = has_both & ~np.isnan(values)
-    ours, theirs = (
-        fading(np.cumsum(np.where(judged, np.abs(made - values), 0.0), axis=0), np.exp(-1 / memory))
+    day = frequency.season
+    memory, has_both = max(lag // 2, day // 2, SHORTEST_MEMORY), ~np.isnan(paths + naive)
+    level = recent_mean(np.abs(values), max(lag, memory))
+    judged = has_both & ~np.isnan(values) & (level > 0)
+
+    missed = [
+        np.divide(np.abs(made - values), level, out=np.zeros_like(made), where=judged)
         for made in (paths, naive)
-    )
-    ratio = np.divide(ours, theirs, out=np.where(ours > 0, FAR_WORSE, 1.0), where=theirs > 0)
-    shares = np.log(np.clip(ratio, WORSE, FAR_WORSE) / WORSE) / np.log(FAR_WORSE / WORSE)
-    shares[:, np.cumsum(judged[0]) < 2 * memory] = 0.0
-    for ahead, row in enumerate(shares, start=1):
+    ]
+    ratio = _ratio([_lately(one, memory) + memory * _a_week_ago(one, lag, day) for one in missed])
+    if lag > 1 and frequency.rule is not Rule.MONTHS:  # last year's value is at the old level, too
+        far = np.clip(_distance(values, max(lag, memory)) / FAR, 1, MOST_DOUBT)
+        doubt = np.maximum(1, _at_origins(np.tile(far, (len(paths), 1))))
+        newest = _ratio([_lately(one, memory / _SOONER) for one in missed])
+        ratio = np.maximum(ratio * doubt, newest * (doubt - 1))
+    ratio *= _at_origins(np.tile(np.cumsum(judged[0]) >= memory, (len(paths), 1)))
+    return np.asarray(np.log(np.clip(ratio, WORSE, FAR_WORSE) / WORSE) / np.log(FAR_WORSE / WORSE) * has_both)
+
+
+def _ratio(errors: list[Floats]) -> Floats:
+    ours, theirs = errors
+    return np.asarray(np.divide(ours, theirs, out=np.where(ours > 0, FAR_WORSE, 1.0), where=theirs > 0))
+
+
+def _lately(missed: Floats, memory: float) -> Floats:
+    """Return the fading sum of the errors [steps, T] that were known at each forecast's origin."""
+    return _at_origins(fading(missed, np.exp(-1 / memory)))
+
+
+def _a_week_ago(missed: Floats, lag: int, day: int) -> Floats:
+    """Return the mean error [steps, T] in the `day` rows around the one `lag` before; 0 if not yet known."""
+    found = np.zeros_like(missed)
+    for row, sums in zip(found[: max(0, lag - day)], np.cumsum(missed, axis=1), strict=False):
+        row += np.nan_to_num(back(sums, lag - day // 2)) - np.nan_to_num(back(sums, lag + day // 2))
+    return found / day
+
+
+def _at_origins(known: Floats) -> Floats:
+    """Return for each forecast what was `known` [steps, T] at its origin, in place; else 0."""
+    for ahead, row in enumerate(known, start=1):
         row[ahead:], row[:ahead] = row[:-ahead].copy(), 0.0
-    return np.asarray(shares * has_both)
+    return known
 
 
-def _with_part(parts: tuple[Part, ...], new: Part) -> tuple[Part, ...]:
-    if not new.weight and not new.alone:
-        return parts
-    kept = (
-        replace(one, weight=one.weight * (1 - new.weight), alone=one.alone * (1 - new.alone)) for one in parts
+def _distance(values: Floats, width: int) -> Floats:
+    """Return how far the mean of the last `width` rows is from the usual one, in usual distances; [T]."""
+    level = np.where(np.arange(len(values)) < width - 1, np.nan, recent_mean(values, width))
+    away = np.abs(level - _usual(level, _SEASONS * width))
+    usual = _usual(away, _SEASONS * width)
+    return np.asarray(np.divide(away, usual, out=np.zeros(len(values)), where=(usual > 0) & (away > 0)))
+
+
+def _usual(values: Floats, memory: int) -> Floats:
+    """Return the fading mean of the values up to each row, float64 [T]; NaN before the first."""
+    sums, counts = (
+        fading(one, np.exp(-1 / memory)) for one in (np.nan_to_num(values), ~np.isnan(values) * 1.0)
     )
-    return (*kept, new)
-
-
-def _why(name: str, lag: int, share: float, past: Panel) -> str:
-    taken = f"has lately been more accurate than the models, and has {share:.0%} of the weight"
-    if name == CYCLE:
-        length = replace(past.frequency, count=lag * past.frequency.count)
-        return f"it repeats every {length}; the last cycle {taken}"
-    naive = "the last value" if lag == 1 else "last season's value"
-    return "; ".join(filter(None, (shift_in_words(past, lag), f"{naive} {taken}")))
+    return np.asarray(sums / np.where(counts > 0, counts, np.nan))

@@ -1,7 +1,7 @@
 """Forecasts several steps ahead from a linear model.
 
 On lags of the target, a model forecasts the next row. For lags that are not known yet it uses its own
-forecasts of those rows. On the columns of `data.regression.direct`, it forecasts every horizon directly.
+forecasts of those rows. On a basis with `ahead`, it forecasts every horizon directly.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.data.regression import short_term
 from ledgerfed.data.regression.basis import Basis
 from ledgerfed.data.regression.design import Design, back
 from ledgerfed.data.regression.direct import LOOKS_BACK, each_column
@@ -85,6 +86,10 @@ def _directly(design: Design, theta: Floats, steps: int, expected: Floats | None
     found, asked = np.full((steps, rows), np.nan), np.arange(first, rows) - start
     for step in range(0, steps, _AT_ONCE):
         ahead = np.arange(step, min(steps, step + _AT_ONCE))[:, None] + 1
+        if units := design.basis.units:
+            X = short_term.columns(values[start:], design.times[start:], asked, ahead, cycle, units)
+            found[step : step + _AT_ONCE, first:] = X @ theta[:past] + known[first:]
+            continue
         columns = each_column(values[start:], asked, ahead, cycle)
         found[step : step + _AT_ONCE, first:] = sum(map(np.multiply, theta[:past], columns), known[first:])
     if expected is not None:

@@ -63,7 +63,9 @@ def forecast(
     """
     late = 0 if after is None else rows_late(panel, after)
     known, closed = len(until(panel, 0)), closed_days(panel)
-    if late - _closed_ahead(panel, closed, min(late, MOST_HORIZON)).sum() > max(basis.reach, 1):
+    if late - _closed_ahead(panel, closed, min(late, MOST_HORIZON)).sum() > max(
+        basis.reach, 2 * basis.ahead, 1
+    ):
         last = panel.frequency.label(panel.times[known - 1])
         raise InvalidValueError(f"{panel.name!r} has no value since {last}, and others have; has it ended?")
     start, times = _next_times(panel, known + late - 1, steps, after)

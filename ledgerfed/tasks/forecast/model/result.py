@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 import numpy as np
@@ -113,3 +113,13 @@ class Forecasts:
 def in_words(time: np.datetime64) -> str:
     """Return a time in ISO 8601, without the time of day at midnight."""
     return str(time).removesuffix("T00:00:00")
+
+
+def with_part(parts: tuple[Part, ...], new: Part) -> tuple[Part, ...]:
+    """Return the parts of a forecast after a `new` one has taken its share; one without any is not listed."""
+    if not new.weight and not new.alone:
+        return parts
+    kept = (
+        replace(one, weight=one.weight * (1 - new.weight), alone=one.alone * (1 - new.alone)) for one in parts
+    )
+    return (*kept, new)

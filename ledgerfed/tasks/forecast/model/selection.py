@@ -165,7 +165,10 @@ def fit_chosen(prepared: PreparedSeries, family: Family | None, steps: int) -> L
     """Return the model that makes a series' update: of `family`, or of the best one up to `steps` rows ahead.
 
     A selected family that does not fit the rows of the update gives way to the next. FitError: none fits.
+    A basis with random features gets exact statistics: no family's predictions hold what these are for.
     """
+    if prepared.train.basis.units:
+        return fit_local(prepared, own_family(prepared.train.basis))
     if family is not None:
         return fit_local(prepared, family)
     for found in _ranked(prepared, steps):

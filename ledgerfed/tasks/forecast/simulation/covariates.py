@@ -69,7 +69,7 @@ def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], 
     )
     seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
     observed = screen(seen, columns(), ordinary)
-    return columns(observed=observed, encodings=encodings, yearly=True)
+    return columns(observed=observed, encodings=encodings, yearly=True, short_term=True)
 
 
 def usage(table: SeriesTable, basis: Basis, encodings: Sequence[Encoding]) -> Iterator[str]:

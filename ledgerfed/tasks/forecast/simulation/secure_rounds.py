@@ -18,12 +18,13 @@ import numpy as np
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.disclosure import PRICE_OF_HIDING
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.node.simulation.loop import Until
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart, SumTask
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.tasks.forecast.defaults import forecast_privacy
+from ledgerfed.tasks.forecast.defaults import BATCHES, forecast_privacy
 from ledgerfed.tasks.forecast.model.training.sums import ForecastSums
 from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
@@ -76,6 +77,8 @@ def of_sums(played: Played, *, hostile: bool) -> str:
     members = " to ".join(map(str, dict.fromkeys(sizes[:1] + sizes[-1:])))
     count = len(played.decided)
     note = f"updates are hidden; {count} sum{'s' * (count != 1)} of {members} members made the model"
+    if count < BATCHES:
+        note += f". {PRICE_OF_HIDING.capitalize()}: `--privacy open` shows how much here"
     if hostile:
         note += ". A Byzantine member is limited by the bounds, and is neither rejected nor named"
     return note

@@ -36,7 +36,7 @@ def test_members_take_part_in_as_many_sums_as_their_histories_allow(secure):
         (0, 1, 2, 3, 4),
         *[(0, 1, 2, 3)] * 2,
     ]
-    assert "updates are hidden; 3 sums of 4 to 5 members made the model" in secure.notes
+    assert secure.notes[-1].startswith("updates are hidden; 3 sums of 4 to 5 members made the model. Until")
     assert any("'shop 4' skipped round 2, 3: a batch takes" in note for note in secure.notes)
     assert secure.refused.empty
 
@@ -56,7 +56,7 @@ def test_forecasts_are_as_good_as_with_open_updates_and_reach_a_member_without_a
 
 def test_rounds_is_the_most_batches_of_a_history():
     (manifest,) = lf.simulate(shops(*[300] * 4), 3, rounds=1, **SECURE).played.decided
-    assert manifest.sums.cases > 4 * 280
+    assert 4 * 220 < manifest.sums.cases < 4 * 240, "all rows but the 60 oldest, and those that serve as lags"
 
 
 @pytest.mark.ci

@@ -5,6 +5,8 @@ Rules:
   corrected rows, and renamed or added series, bring no value back;
 - a row covers its whole period, however it is dated, and a span ends 26 hours later, which is the largest
   difference between two clocks. The rows in that margin enter no sum;
+- the oldest rows, which an open update holds out, enter no sum either, as far as a batch can spare them. So
+  both modes learn from the same years;
 - the unspent history is divided evenly among the first `batches` sums, as far as each part has the `rows` of
   the federation's terms. Later, a batch is all that is unspent, once it has so many;
 - a batch is cut out before anything is computed. Its units, stand-ins and lags come from its own rows, and a
@@ -34,7 +36,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import EARLIEST, Span, Spent
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.privacy import SecureSum
-from ledgerfed.tasks.forecast.model.training.local import prepare_all
+from ledgerfed.tasks.forecast.model.training.local import MOST_HELD_OUT, prepare_all
 
 EVERY_SERIES: Final = ""
 """The subject of a member's spans."""
@@ -80,6 +82,8 @@ def next_batch(
     needed = privacy.rows + rows_before(basis)
     if len(starts) < needed:
         raise InvalidValueError(_when(panels, border, len(starts), needed))
+    if border == EARLIEST:
+        starts = starts[min(MOST_HELD_OUT, len(starts) // 5, len(starts) - needed) :]
     margin = rows_between(basis.frequency)
     series = cases = 0
     parts = max(1, min(privacy.batches - opened, (len(starts) + margin) // (needed + margin)))

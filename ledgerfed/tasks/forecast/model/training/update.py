@@ -16,9 +16,10 @@ from ledgerfed.data.regression import (
     model_to_theta,
     noise_about,
     quantise,
+    short_term,
 )
 from ledgerfed.data.regression.distillation import missed_share
-from ledgerfed.data.regression.information import exact_noise
+from ledgerfed.data.regression.information import RIDGE, exact_noise
 from ledgerfed.data.regression.own_error import apart_from_base, with_own_error
 from ledgerfed.data.regression.quantise import bits_needed
 from ledgerfed.data.regression.random_effects import (
@@ -82,7 +83,8 @@ def inform(
         s2 = min(noise_about(X, y, model_to_theta(base)), most)
     weights = age_weights(prepared.train.rows, FORGET ** (prepared.train.basis.period / DAY))
     forgets = forgets and weights.sum() >= SAMPLES_PER_COLUMN * X.shape[1]
-    return information(X, y, local.predictions, weight, s2, weights=weights if forgets else None)
+    ridge = short_term.RIDGE if prepared.train.basis.units else RIDGE
+    return information(X, y, local.predictions, weight, s2, ridge, weights if forgets else None)
 
 
 def make_update(
