@@ -1232,6 +1232,7 @@ def check_course(turn, config, manifest, openings, blobs):
             for old in last["verdicts"][index : index + 1] if last else ():
                 stalled = {name: value for name, value in old["measures"].items() if name == "stalled"}
                 carried = {"lapsed": 1} if has_lapsed(old) else stalled
+                carried |= {name: value for name, value in old["measures"].items() if name == "first_claim"}
             same(f"the verdict on {who}", [verdict["weight"], verdict["measures"]], [0, carried])
             earned = turn["reputations"][index][:2] if index < len(turn["reputations"]) else [0, 0]
             same(f"the reputation of {who}", manifest["reputations"][index][:2], earned)

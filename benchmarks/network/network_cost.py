@@ -85,7 +85,13 @@ class Cost:
 
 
 def measure(
-    members: int, values: int, rounds: int, warm_up: int = 1, tree: Path = HERE, flags: Sequence[str] = ()
+    members: int,
+    values: int,
+    rounds: int,
+    warm_up: int = 1,
+    tree: Path = HERE,
+    flags: Sequence[str] = (),
+    rows: int = 0,
 ) -> Cost:
     """Print and return the cost of a round under the checkout `tree`."""
     readings: list[list[Reading]] = [[] for _ in range(members)]
@@ -93,7 +99,9 @@ def measure(
     with (
         tempfile.TemporaryDirectory() as scratch,
         CONSOLE.status("founding") as status,
-        running_nodes(Path(scratch), [{"values": values}] * members, tree, flags) as nodes,
+        running_nodes(
+            Path(scratch), [{"values": values} | ({"rows": rows} if rows else {})] * members, tree, flags
+        ) as nodes,
     ):
         for place, count in certifications(nodes, last):
             if count in (warm_up, last):
@@ -117,10 +125,13 @@ def measure(
     return Cost(host + sum(cpu), mean(each("seconds")), sum(each("disk")))
 
 
-def measure_flower(python: str, members: int, values: int, rounds: int) -> Cost:
+def measure_flower(python: str, members: int, values: int, rounds: int, rows: int = 0) -> Cost:
     """Return the cost of a round under Flower's gRPC server, which writes nothing to the disk."""
     program, address = Path(__file__).with_name("network_cost_flower.py"), f"127.0.0.1:{three_ports()}"
-    roles = [("server", address, members), *(("client", address, seed, values) for seed in range(members))]
+    roles = [
+        ("server", address, members),
+        *(("client", address, seed, values, rows) for seed in range(members)),
+    ]
     with ExitStack() as stack:
         started = [
             stack.enter_context(Running(python, str(program), *map(str, role), FLWR_TELEMETRY_ENABLED="0"))
@@ -157,6 +168,7 @@ def main(arguments: Sequence[str]) -> None:
     parser.add_argument("--values", type=int, nargs="+", default=[MEGA, 10 * MEGA])
     parser.add_argument("--rounds", type=int, help="measured; default: 4, and 1 beyond a million values")
     parser.add_argument("--warm-up", type=int, default=1, help="rounds before those; default: 1")
+    parser.add_argument("--rows", type=int, default=0, help="a real `evaluate`, on so many generated rows")
     parser.add_argument("--full-windows", action="store_true", help="also with a member that waives none")
     parser.add_argument("--against", metavar="COMMIT", help="a commit, or the directory of a checkout")
     parser.add_argument(
@@ -178,9 +190,11 @@ def main(arguments: Sequence[str]) -> None:
             rounds, costs = asked.rounds or (4 if values <= MEGA else 1), {}
             for name, (tree, flags) in trees.items():
                 CONSOLE.print(f"{name}: ", end="")
-                costs[name] = measure(asked.members, values, rounds, asked.warm_up, tree, flags)
+                costs[name] = measure(asked.members, values, rounds, asked.warm_up, tree, flags, asked.rows)
             if asked.flower:
-                costs["Flower's gRPC server"] = measure_flower(asked.flower, asked.members, values, rounds)
+                costs["Flower's gRPC server"] = measure_flower(
+                    asked.flower, asked.members, values, rounds, asked.rows
+                )
             tell(values, costs)
 
 

@@ -42,14 +42,14 @@ def serve(address: str, members: int) -> None:
     flwr.server.start_server(server_address=address, config=config, strategy=strategy)
 
 
-def take_part(address: str, seed: int, values: int) -> None:
+def take_part(address: str, seed: int, values: int, rows: int = 0) -> None:
     """Run the client of ledgerfed's nodes, once the server listens."""
     host, _, port = address.rpartition(":")
     while True:
         with suppress(ConnectionRefusedError), socket.create_connection((host, int(port))):
             break
         time.sleep(0.2)
-    client = type("Client", (PlainClient, flwr.client.NumPyClient), {})(seed, values)
+    client = type("Client", (PlainClient, flwr.client.NumPyClient), {})(seed, values, rows=rows)
     flwr.client.start_client(server_address=address, client=client.to_client(), insecure=True)
 
 

@@ -10,12 +10,14 @@ import numpy as np
 class PlainClient:
     """Has so many `values`; `fit` and `evaluate` sleep so many seconds, give or take 15 %.
 
-    From the second round on, both take `slower` times as long.
+    From the second round on, both take `slower` times as long. With `rows`, `evaluate` is real: it runs a
+    dense layer of all values on so many generated rows.
     """
 
-    def __init__(self, seed=0, values=1000, fit=0.0, evaluate=0.0, slower=1.0):
+    def __init__(self, seed=0, values=1000, fit=0.0, evaluate=0.0, slower=1.0, rows=0):
         self._seed, self._values, self._slower = int(seed), int(values), float(slower)
         self._fit, self._evaluate = float(fit), float(evaluate)
+        self._rows = np.random.default_rng(1).standard_normal((int(rows), 1000), np.float32)
         self._rng = np.random.default_rng(self._seed)
 
     def get_parameters(self, config):
@@ -30,6 +32,9 @@ class PlainClient:
 
     def evaluate(self, parameters, config):
         self._sleep(self._evaluate, config)
+        if len(self._rows):
+            outputs = np.tanh(self._rows @ parameters[0].reshape(1000, -1))
+            return float(np.mean((outputs - 1) ** 2)), len(self._rows), {}
         return float(np.mean((parameters[0][:1000] - 1) ** 2)), 100, {}
 
     def _sleep(self, seconds, config):

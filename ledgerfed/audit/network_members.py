@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from ledgerfed.audit.results.network_credit import earned_nothing, last_claims
+from ledgerfed.consensus.draw import FIRST_CLAIM
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
@@ -19,7 +20,7 @@ from ledgerfed.protocol.replay.epochs import Epoch
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkMemberFigures:
-    """The member `node` has the agreed `size` in the newest epoch, 0 for none.
+    """The member `node` has the agreed `size` in the newest epoch, or by its first claim; 0 for none.
 
     Its newest admitted update `claimed` so many examples, of which so many `counted`; None if it has none.
     `weight` is its Q16 weight in the last certified round. In the rounds `earned_nothing` it was admitted
@@ -45,12 +46,13 @@ def member_figures(
     claims = last_claims(manifests)
     weights = {v.index: v.weight for manifest in manifests[-1:] for v in manifest.verdicts}
     unearned = [(v.index, one.round) for one in manifests for v in one.verdicts if earned_nothing(v)]
+    first = {v.index: dict(v.measures).get(FIRST_CLAIM, 0) for one in manifests[-1:] for v in one.verdicts}
     imposed = [*_imposed(known)]
     for index in range(len(epochs[-1].members)):
         claim = claims.get(index)
         yield NetworkMemberFigures(
             node=index,
-            size=_training(known[-1][1]).size_of(index),
+            size=_training(known[-1][1]).size_of(index) or first.get(index, 0),
             claimed=None if claim is None else claim.claimed,
             counted=None if claim is None else claim.counted,
             weight=weights.get(index, 0),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.audit.results.defence_notes import notes_on
 from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
+from ledgerfed.audit.results.network_credit import cautions
 from ledgerfed.audit.results.odds_ratios import OddsRatio
 from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Table
 from ledgerfed.audit.risk_sections import predicted
@@ -44,7 +45,7 @@ def model_results(
     said = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
     tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
     details = {"state": "running", "sums": 0, "model": model, "members": []}
-    return Results(tables=tables, notes=(said,), details=details)
+    return Results(tables=tables, notes=(said, *cautions(manifests, name)), details=details)
 
 
 def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterable[str]) -> Table:

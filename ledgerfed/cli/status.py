@@ -66,6 +66,9 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     of_fit: list[str] = []
     if found.file.config.has_descent:
         document["fit"], of_fit = _fit(directory, found)
+    if found.file.config.network is not None:
+        document["cautions"] = _cautions(directory, found)
+        of_fit = [f"Caution: {line}." for line in document["cautions"]]
     if task == CONSORTIUM:
         lines = _of_consortium(found)
     else:
@@ -88,6 +91,18 @@ def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[st
     findings = (f"Finding: {line}." for line in progress.findings(namer(found.file.names)))
     state = f"Fit {progress.fit} is done." if progress.is_done else f"The last sum was of {progress.words}."
     return asdict(progress), [state, *findings]
+
+
+def _cautions(directory: Path, found: Status) -> list[str]:
+    """Return what a network's certified rounds show of its giants, and of gate V7."""
+    from ledgerfed.audit.results.network_credit import cautions
+    from ledgerfed.protocol.replay.words import namer
+    from ledgerfed.tasks.network.member import open_network
+
+    try:
+        return [*cautions(open_network(directory).manifests(), namer(found.file.names))]
+    except LedgerFedError as error:
+        return [f"the certified rounds cannot be read: {error}"]
 
 
 def _of_consortium(found: Status) -> Iterator[str]:

@@ -90,7 +90,9 @@ def _new_reputations(
 ) -> tuple[Reputation, ...]:
     verdicts, number = decided.verdicts, given.evidence.round
     trained = [
-        reputation.train_step(given.reputations[v.index], v.reason, decided.qualities.get(v.index, 0), number)
-        for v in verdicts
+        before
+        if v.index in decided.unjudged
+        else reputation.train_step(before, v.reason, decided.qualities.get(v.index, 0), number)
+        for v, before in zip(verdicts, given.reputations, strict=True)
     ]
     return tuple(validated(given, verdicts, conduct, index, r) for index, r in enumerate(trained))

@@ -28,6 +28,8 @@ LAPSED: Final = "lapsed"
 """The measure of a member that is not drawn, and whose last update was absent or refused."""
 STALLED: Final = "stalled"
 """The measure with the `patience` for which a member's loss has not fallen (`consensus.finish`)."""
+FIRST_CLAIM: Final = "first_claim"
+"""The measure with a member's first claim of examples, which every later verdict repeats."""
 _MOST_DOUBLINGS: Final = 20
 
 

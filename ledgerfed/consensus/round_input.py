@@ -157,7 +157,8 @@ class Decision:
     """What a scheme makes of a round's candidates and scores.
 
     `qualities` (Q16) are those of the admitted updates by index, for their authors' reputations; the others
-    are fields of the `Outcome`. `aggregation` is None if it is the configuration's.
+    are fields of the `Outcome`. `aggregation` is None if it is the configuration's. The trainers of the
+    `unjudged` updates keep their reputations.
     """
 
     verdicts: tuple[Verdict, ...]
@@ -168,6 +169,7 @@ class Decision:
     fit: Fit | None = None
     aggregation: Aggregation | None = None
     shards: tuple[bytes, ...] = ()
+    unjudged: frozenset[int] = frozenset()
 
 
 def information_of(candidate: Candidate) -> Contribution:
@@ -179,6 +181,12 @@ def information_of(candidate: Candidate) -> Contribution:
     if candidate.information is None:
         raise InvalidValueError(f"update {candidate.index} was not decoded")
     return candidate.information
+
+
+def last_measures(given: RoundInput, index: int) -> Mapping[str, int]:
+    """Return the measures of a member's verdict in the last certified round; none if it has no verdict."""
+    verdicts = () if given.last is None else given.last.verdicts
+    return dict(verdicts[index].measures) if index < len(verdicts) else {}
 
 
 def order_key(seed: bytes, index: int) -> bytes:

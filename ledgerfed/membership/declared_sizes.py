@@ -119,7 +119,8 @@ def own_size_in_words(stake: DeclaredSize, *, of_network: bool = False) -> str:
     if of_network:
         return (
             f"you state the size {stake.size:,}, which all members and auditors see: up to so many of your "
-            "examples count. A size above twice the members' median needs their vote"
+            "examples count. Above twice the members' median, your first claim counts in its place; "
+            "a federation of an earlier release needs a vote for that"
         )
     if not stake.size:
         return (

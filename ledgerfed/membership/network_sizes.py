@@ -25,6 +25,7 @@ from ledgerfed.membership.size_notes import (
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.sizes import founding_sizes, require_size
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.protocol.versions import rules_of
 
 
 def member_sizes(file: FederationFile) -> dict[int, MemberSize]:
@@ -33,7 +34,8 @@ def member_sizes(file: FederationFile) -> dict[int, MemberSize]:
     if training is None:
         return {}
     stated = [0 if peer.stake is None else peer.stake.size for peer in file.members]
-    return {i: MemberSize(name, training.size_of(i), stated[i]) for name, i in file.places.items()}
+    by_claims = rules_of(file.config).needs_harm
+    return {i: MemberSize(name, training.size_of(i), stated[i], by_claims) for name, i in file.places.items()}
 
 
 def sizes_in_force(file: FederationFile) -> Iterator[str]:
@@ -46,14 +48,18 @@ def sizes_in_force(file: FederationFile) -> Iterator[str]:
 
 def giants_shown(config: FederationConfig) -> Iterator[str]:
     """Yield a sentence on each giant for an invitee, which knows no names yet."""
-    sizes = enumerate(agreed_sizes(config))
-    return giants_in_words([MemberSize(f"member {index}", size) for index, size in sizes if size])
+    sizes, by_claims = enumerate(agreed_sizes(config)), rules_of(config).needs_harm
+    return giants_in_words(
+        [MemberSize(f"member {index}", size, 0, by_claims) for index, size in sizes if size]
+    )
 
 
 def own_size_in_words(file: FederationFile, index: int, stated: int | None) -> str | None:
     """Return how the size that a member states now differs from its agreed one; None if it does not."""
     own = member_sizes(file).get(index)
     if own is None or not (size := stated or own.known) or size == own.agreed:
+        return None
+    if own.claims_count and not own.agreed:
         return None
     found = f"the agreed size {own.agreed:,}" if own.agreed else f"no agreed size, so {NO_SIZE}"
     return f"{own.name} states {size:,} examples, and has {found}; {vote_for(own.name, size)}"
@@ -132,7 +138,7 @@ def change_in_words(before: FederationFile, after: FederationFile) -> Iterator[s
     members = [*new.values()]
     for index, one in new.items():
         if index in changed and not one.agreed:
-            yield f"{one.name} loses its agreed size"
+            yield f"{one.name} loses its agreed size{', and its first claim counts' * one.claims_count}"
         elif index in changed or (changed and is_giant(one, members)):
             verb = "gets" if index in changed else "keeps"
             yield f"{one.name} {verb} the size {one.agreed:,}, which is {share_in_words(one, members)}"

@@ -15,17 +15,21 @@ from ledgerfed.protocol.sizes import GIANT
 
 BACKDOOR: Final = "so it could plant a backdoor, which no gate and no audit finds"
 MOST_WEIGHT: Final = 1 / 3
-"""An agreed size raises no share of three or more updates above this (`consensus.vector.weights`)."""
+"""Before rules 8, a size raises no share of three or more updates above this (`consensus.vector.weights`)."""
 NO_SIZE: Final = "its claim counts up to twice the usual one"
 
 
 @dataclass(frozen=True, slots=True)
 class MemberSize:
-    """A present member's `agreed` size, and the one that it has `stated` or last claimed; 0 is none."""
+    """A present member's `agreed` size, and the one that it has `stated` or last claimed; 0 is none.
+
+    `claims_count`: under the federation's rules, a member without an agreed size has its first claim for one.
+    """
 
     name: str
     agreed: int
     stated: int = 0
+    claims_count: bool = False
 
     @property
     def known(self) -> int:
@@ -39,7 +43,8 @@ def sizes_listed(members: Sequence[MemberSize]) -> str:
     def one(member: MemberSize) -> str:
         if member.agreed:
             return f"{member.name} {member.agreed:,}"
-        return f"{member.name} none" + f" (says {member.stated:,})" * bool(member.stated)
+        lacking = "its first claim" if member.claims_count else "none"
+        return f"{member.name} {lacking}" + f" (says {member.stated:,})" * bool(member.stated)
 
     return "; ".join(map(one, members))
 
@@ -49,12 +54,19 @@ def share_in_words(member: MemberSize, members: Sequence[MemberSize]) -> str:
     usual = _usual(members)
     if usual is None:
         return f"perhaps nearly all of the weight, as no other size is known; {BACKDOOR}"
-    total = sum(one.agreed or min(one.stated or usual, GIANT * usual) for one in members)
+    sizes = [one.agreed or one.stated or usual for one in members]
+    counted = [
+        size if one.agreed or one.claims_count else min(size, GIANT * usual)
+        for one, size in zip(members, sizes, strict=True)
+    ]
+    total = sum(counted)
     share = member.agreed / total
     if not is_giant(member, members):
         return f"about {100 * share:.0f} % of the weight"
     unagreed = GIANT * usual / (total - member.agreed + GIANT * usual)
-    weight = share if len(members) < 3 else min(share, max(MOST_WEIGHT, unagreed))
+    most = sum(sorted(counted)[:-2])
+    limit = most / (most + total - member.agreed) if member.claims_count and most else MOST_WEIGHT
+    weight = share if len(members) < 3 else min(share, max(limit, unagreed))
     return (
         f"about {100 * share:.0f} % of the examples, and up to {100 * weight:.0f} % of the weight with a "
         f"longer update; {BACKDOOR}"
@@ -70,7 +82,9 @@ def giants_in_words(members: Sequence[MemberSize]) -> Iterator[str]:
     """Yield a sentence on each giant whose size is agreed."""
     for member in members:
         if is_giant(member, members):
-            yield f"{member.name} has the agreed size {member.agreed:,}: {share_in_words(member, members)}"
+            capped = ". Members can cap it with a smaller size" * member.claims_count
+            share = share_in_words(member, members)
+            yield f"{member.name} has the agreed size {member.agreed:,}: {share}{capped}"
 
 
 def vote_for(name: str, size: int) -> str:

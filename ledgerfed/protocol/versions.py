@@ -93,6 +93,9 @@ class Rules:
     correlated columns and tests its convergence; otherwise the founder's limit holds, and it does neither.
     `fits_unlike_sites`: a member of a risk federation fits its own model in its own units, and keeps the
     variables of another operating point. No outcome depends on it, only that member's updates and risks.
+    `needs_harm`: a network rejects an update only for a broken rule or measured harm, scores only those that
+    raise a doubt, and takes a first claim for its member's size; otherwise a direction suffices, all updates
+    are scored, and only agreed sizes count.
     """
 
     version: int
@@ -103,6 +106,7 @@ class Rules:
     knows_small_committees: bool = False
     fits_unlike_columns: bool = False
     fits_unlike_sites: bool = False
+    needs_harm: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -124,7 +128,9 @@ RULES_7: Final = Rules(
     knows_small_committees=True,
 )
 """For a configuration of any task that names them (`FederationConfig.rules`)."""
-RULES_8: Final = replace(RULES_7, version=8, fits_unlike_columns=True, fits_unlike_sites=True)
+RULES_8: Final = replace(
+    RULES_7, version=8, fits_unlike_columns=True, fits_unlike_sites=True, needs_harm=True
+)
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
 
 

@@ -179,3 +179,15 @@ def test_tour_runs_from_its_first_cell_to_its_last(tmp_path, monkeypatch):
     assert lower < 0.6 < upper < 1
     auroc = pd.read_csv("auroc.csv", index_col=0).mean()
     assert auroc["federated"] > auroc["local"]
+
+
+def test_dp_sgd_keeps_its_budget_and_learns():
+    found = variables_of("dp_sgd.py")
+    assert found["epsilon"](60) == pytest.approx(1.945, abs=0.005), "as dp-accounting's RdpAccountant has it"
+    assert found["fed"].evaluate()["accuracy"].mean() > 0.7
+    client, first = found["clients"][0], [np.zeros(found["FEATURES"], np.float32)]
+    one, other = (found["PrivateClient"](1).fit(first, {})[0][0] for _ in range(2))
+    assert not np.allclose(one, other), "the randomness follows from no seed"
+    client.steps += 20
+    with pytest.raises(RuntimeError, match="budget is spent"):
+        client.fit(first, {})

@@ -16,7 +16,7 @@ from ledgerfed.protocol.score import ONE
 
 LIGHT: Final = ONE // 2
 """Half of all honest forecast updates are a little damped, so only weights below this are named."""
-IN_SIMULATIONS: Final = 'give sizes={NAME: N} or sizes="claimed"'
+IN_SIMULATIONS: Final = "give sizes={NAME: N}"
 ON_NODES: Final = "the members can agree to it with `ledgerfed config propose --size NAME=N`"
 
 

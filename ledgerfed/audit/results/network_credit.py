@@ -12,13 +12,29 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.consensus.draw import FIRST_CLAIM
+from ledgerfed.consensus.vector.direction import LEAD_FLOOR, PROGRESS_FLOOR
+from ledgerfed.consensus.vector.harm import SET_ASIDE
 from ledgerfed.limits import some_of
 from ledgerfed.membership.size_notes import MemberSize, giants_in_words
 from ledgerfed.protocol.manifest import Manifest, Verdict
+from ledgerfed.protocol.quorum import PAIR
+from ledgerfed.protocol.score import lower_median
 
 NOTHING_NEW: Final = "nothing new that other updates confirm"
+DOUBTED: Final = "a direction against the others' that was not shown to be harmless"
 INCREDIBLE: Final = "a claim of examples that is not credible"
-LOST: Final = {NOTHING_NEW: "no weight and no reputation", INCREDIBLE: "no reputation"}
+LOST: Final = {
+    NOTHING_NEW: "no weight and no reputation",
+    DOUBTED: "no weight and no reputation",
+    INCREDIBLE: "no reputation",
+}
+BLIND_FROM: Final = 5
+BLIND: Final = (
+    "in none of {} rounds did the updates agree enough for gate V7 to see a direction, as when members add "
+    "noise for privacy. So an update from wrong labels, or a reversed one, may pass; only clipping and the "
+    "rule limit it"
+)
 AS_UNLIKE: Final = (
     "in spite of gate V7 or V8, as a member with unlike data; one with wrong labels can look the same"
 )
@@ -59,7 +75,7 @@ class Claim:
             return f"{said}, as it has no agreed size"
         if self.counted == self.size:
             return f"{said}, its agreed size"
-        return f"{said}, as its agreed size of {self.size:,} counts in full only with good scores"
+        return f"{said}, as its agreed size of {self.size:,} counts in full only with a good score"
 
 
 def earned_nothing(verdict: Verdict) -> bool:
@@ -68,10 +84,12 @@ def earned_nothing(verdict: Verdict) -> bool:
 
 
 def why_unearned(verdict: Verdict) -> str | None:
-    """Return what an admitted update had that earned no reputation, NOTHING_NEW or INCREDIBLE; else None."""
+    """Return what an admitted update had that earned no reputation, a key of LOST; else None."""
     measures = dict(verdict.measures) if verdict.admitted else {}
     if measures.get("new") == 0:
         return NOTHING_NEW
+    if SET_ASIDE in measures:
+        return DOUBTED
     return INCREDIBLE if measures.get("credible") == 0 else None
 
 
@@ -113,6 +131,26 @@ def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], reme
         said = some_of([f"{name(index)} ({count}; last {newest[index]})" for index, count in rounds])
         mended = f"; if a claim is true, {remedy}" * any(one.needs_agreement for one in newest.values())
         yield f"claims counted for less than they say, in so many rounds: {said}{mended}"
-    yield from giants_in_words(
-        [MemberSize(name(i), c.size, c.claimed) for i, c in last_claims(manifests).items()]
-    )
+    yield from cautions(manifests, name)
+
+
+def cautions(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
+    """Yield what each giant can do, and whether gate V7 has been blind."""
+    by_claims = any(FIRST_CLAIM in dict(v.measures) for one in manifests[-1:] for v in one.verdicts)
+    claims = last_claims(manifests).items()
+    yield from giants_in_words([MemberSize(name(i), c.size, c.claimed, by_claims) for i, c in claims])
+    directions = [found for one in manifests if len(found := _directions(one)) > PAIR]
+    if len(directions) >= BLIND_FROM and not any(map(_has_power, directions)):
+        yield BLIND.format(len(directions))
+
+
+def _directions(manifest: Manifest) -> list[tuple[int, int]]:
+    """Return each update's shares of agreement with the progress and the lead; none where members distil."""
+    measures = (dict(verdict.measures) for verdict in manifest.verdicts)
+    found = [(one["progress"], one["lead"]) for one in measures if "lead" in one]
+    return found if any(map(any, found)) else []
+
+
+def _has_power(directions: Sequence[tuple[int, int]]) -> bool:
+    progress, lead = (lower_median(shares) for shares in zip(*directions, strict=True))
+    return progress > PROGRESS_FLOOR or lead > LEAD_FLOOR

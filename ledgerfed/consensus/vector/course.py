@@ -30,7 +30,7 @@ from ledgerfed.consensus.aggregation.shards import MODEL_BITS, decode_shard, enc
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.direction import has_bad_name
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.novelty import relations, without_news
+from ledgerfed.consensus.vector.novelty import LONG_UNCONFIRMED, UNCONFIRMED, relations, without_news
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.model_parts import ModelParts
 from ledgerfed.protocol.network_basis import Training, read_network_basis
@@ -83,7 +83,9 @@ class Course:
         products = directions_gram([*steps, *self._updates, progress])
         related = relations(without_span(products[:-1, :-1], count), influence, self.sampled)
         earlier = {} if given.last is None else {v.index: dict(v.measures) for v in given.last.verdicts}
+        unconfirmed = {i: earlier.get(i, {}).get(UNCONFIRMED, 0) for i in influence}
         distrusted = {i for i in influence if has_bad_name(given, i) and earlier.get(i, {}).get("new") == 0}
+        distrusted |= {i for i, rounds in unconfirmed.items() if rounds >= LONG_UNCONFIRMED}
         idle = without_news(related, influence, self.sampled, distrusted)
         return {
             c.index: Bearing(

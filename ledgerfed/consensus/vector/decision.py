@@ -3,9 +3,9 @@
 Rules:
 - `min_updates` updates with influence must pass the gates V1-V6;
 - an update that brings nothing new (`consensus.vector.novelty`) has no influence in the round, and so no
-  weight. If it is admitted, it has the quality 0;
-- V7 and V8 judge the updates (`consensus.vector.judging`), and those of members with unlike data are excused
-  (`consensus.vector.unlike`);
+  weight. If it is admitted, it has the quality 0; from rules 8 its author's reputation stays as it is;
+- V7 and V8 judge the updates (`consensus.vector.harm`). Before rules 8 they are those of
+  `consensus.vector.judging`, from which members with unlike data are excused (`consensus.vector.unlike`);
 - the admitted updates must hold more than half of the influence. `consensus.vector.weights` weighs them;
 - a new update with a credible claim (`consensus.vector.sizes`) has full quality: a member that is unlike the
   others may get less weight, but no bad name.
@@ -20,25 +20,26 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
 
-from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, measured
+from ledgerfed.consensus.draw import FIRST_CLAIM
+from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, last_measures, measured
 from ledgerfed.consensus.scores import ScorerWeights
-from ledgerfed.consensus.vector.course import Bearing, Course
+from ledgerfed.consensus.vector.course import Bearing
 from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.harm import SET_ASIDE, Findings, findings
 from ledgerfed.consensus.vector.judging import judged
 from ledgerfed.consensus.vector.next_model import next_shards
-from ledgerfed.consensus.vector.running import Statistics
-from ledgerfed.consensus.vector.sizes import agreed_size, overclaims, unlocked, within_size
+from ledgerfed.consensus.vector.novelty import UNCONFIRMED
+from ledgerfed.consensus.vector.sizes import agreed_size, first_claim, overclaims, unlocked
+from ledgerfed.consensus.vector.survey import Survey, survey
 from ledgerfed.consensus.vector.unlike import unlike
 from ledgerfed.consensus.vector.weights import (
     Leeway,
     Usual,
     clipping,
     counted_examples,
-    for_a_pair,
-    usual_of,
     weighed,
 )
-from ledgerfed.consensus.weights import influences, require_weight
+from ledgerfed.consensus.weights import require_weight
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason, Verdict
@@ -54,35 +55,31 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     if not given.enough_updates.is_met(c.index for c in passed):  # else so many have influence
         needed = given.enough_updates.needed
         raise _aborted(f"{len(passed)} updates passed the gates, {needed} are needed", verdicts)
-    statistics, claims = Statistics.of(given, passed), {c.index: vector_of(c).n_samples for c in passed}
-    passed = [statistics.left_out(within_size(given, c)) for c in passed]
-    earned = influences(given, passed)
-    course = Course.of(given, passed)
-    bearings = dict.fromkeys(earned, Bearing()) if course is None else course.bearings(earned)
-    influence = {index: value * bearings[index].is_new for index, value in earned.items()}
-    usual = usual_of(passed, influence)
-    if given.is_pair(passed):
-        usual = for_a_pair(given, usual)
-    found = judged(given, passed, usual, bearings, scorer_weights)
-    apart = unlike(given, found, bearings, influence)
-    found |= {index: replace(found[index], reason=Reason.ADMITTED) for index in apart.excused}
+    claims, seen = {c.index: vector_of(c).n_samples for c in passed}, survey(given, passed)
+    passed, course, bearings, usual = [*seen.passed], seen.course, seen.bearings, seen.usual
+    result = (findings if given.rules.needs_harm else _earlier_findings)(given, seen, scorer_weights)
+    found, apart, influence = result.verdicts, result.unlike, usual.influence
     admitted = [c for c in passed if found[c.index].admitted]
     if 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values()):
         why = "the admitted updates hold no more than half of the influence"
         raise _aborted(why, [found.get(v.index, v) for v in verdicts])
-    voters, scores = [c for c in admitted if influence[c.index]], {i: v.score for i, v in found.items()}
+    voters = [c for c in admitted if influence[c.index] and c.index not in result.aside]
     leeway = Leeway(
-        examples=unlocked(given, voters, scores, usual.samples),
+        examples=unlocked(given, voters, result.harmless, usual.samples),
         spared=apart.spared,
-        statistics=statistics,
+        statistics=seen.statistics,
+        is_calm=result.is_calm,
+        unscored=frozenset(i for i in found if found[i].score is None and given.rules.needs_harm),
     )
-    weights, rule = weighed(given, admitted, usual, leeway)
+    weights, rule = weighed(given, voters, usual, leeway)
     credible = {i: not overclaims(given, claim, i, usual.samples) for i, claim in claims.items()}
     for c in passed:
         more = _measures(given, c, usual, leeway, is_credible=credible[c.index])
         if course is not None:
             more |= bearings[c.index].measures | {"unlike": int(c.index in apart.excused)}
         verdicts[c.index] = _with(replace(found[c.index], weight=weights.get(c.index, 0)), more)
+    if given.rules.needs_harm:
+        verdicts = [_with(v, _kept(given, v.index, bearings.get(v.index), result)) for v in verdicts]
     require_weight(tuple(verdicts))
     shards = next_shards(given, admitted, weights, rule)
     model = _model(given, weights, tuple(map(keccak, shards)))
@@ -91,7 +88,30 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         shards, model = (*shards, *steps), _model(given, weights, (*model.shards, *map(keccak, steps)))
         verdicts = [_with(v, {"along": along[v.index]}) if v.index in along else v for v in verdicts]
     qualities = {c.index: ONE * (bearings[c.index].is_new and credible[c.index]) for c in admitted}
-    return Decision(tuple(verdicts), qualities, model, aggregation=rule, shards=shards)
+    idle = {c.index for c in admitted if not bearings[c.index].is_new} | result.aside
+    unjudged = frozenset(index for index in idle if credible[index] and given.rules.needs_harm)
+    return Decision(tuple(verdicts), qualities, model, aggregation=rule, shards=shards, unjudged=unjudged)
+
+
+def _earlier_findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> Findings:
+    """Return what the gates V7 and V8 of rules 6 and 7 find."""
+    found = {
+        c.index: judged(given, c, seen.usual, seen.directions[c.index], scorer_weights) for c in seen.passed
+    }
+    apart = unlike(given, found, seen.bearings, seen.usual.influence)
+    found |= {index: replace(found[index], reason=Reason.ADMITTED) for index in apart.excused}
+    return Findings(found, apart, frozenset(i for i, verdict in found.items() if (verdict.score or 0) >= 0))
+
+
+def _kept(given: RoundInput, index: int, bearing: Bearing | None, result: Findings) -> dict[str, int]:
+    """Return the measures of rules 8 that are not 0; only an update that passed V1-V6 has a `bearing`."""
+    last = last_measures(given, index)
+    found = {FIRST_CLAIM: last.get(FIRST_CLAIM, 0)}
+    if bearing is not None:
+        found[FIRST_CLAIM] = first_claim(given, index)
+        found[UNCONFIRMED] = 0 if bearing.is_new else last.get(UNCONFIRMED, 0) + 1
+        found[SET_ASIDE] = index in result.aside
+    return {name: int(value) for name, value in found.items() if value}
 
 
 def _measures(

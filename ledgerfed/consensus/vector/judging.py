@@ -1,4 +1,4 @@
-"""The gates V7 and V8 of the scheme `vector`.
+"""The gates V7 and V8 of the scheme `vector` under rules 6 and 7; `consensus.vector.harm` has later ones.
 
 An honest update often makes another member's loss worse, since their data differ. So a bad score alone
 rejects next to nothing. Rules:
@@ -42,14 +42,10 @@ BACKWARDS: Final = -ONE // 4
 FORWARDS: Final = ONE // 16
 
 
-def judged(
-    given: RoundInput,
-    passed: Sequence[Candidate],
-    usual: Usual,
-    bearings: Mapping[int, Bearing],
-    scorer_weights: ScorerWeights,
-) -> dict[int, Verdict]:
-    """Return the verdicts on the updates that passed the gates V1-V6, by index and without weights."""
+def reversals(
+    given: RoundInput, passed: Sequence[Candidate], usual: Usual, bearings: Mapping[int, Bearing]
+) -> Mapping[int, Direction]:
+    """Return the direction of each update that passed the gates V1-V6, by index."""
     found = dict(directions(given, passed, usual.influence))
     usual_cosine = weighted_median([bearings[i].cosine for i in usual.influence], [*usual.influence.values()])
     for c in passed:
@@ -57,31 +53,40 @@ def judged(
         goes_backwards = bearings[c.index].cosine < BACKWARDS and usual_cosine > FORWARDS
         if goes_backwards and isqrt(c.square) > longest:
             found[c.index] = replace(found[c.index], is_reversed=True)
-    return {c.index: _judge(given, c, usual, found[c.index], scorer_weights) for c in passed}
+    return found
 
 
-def _judge(
+def judged(
     given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
 ) -> Verdict:
-    gates = given.config.gates
-    heard = counted_scores(given, scorer_weights, candidate.index)
-    limit = _norm_limit(given, candidate, usual)
-    if direction.progress < AGAINST_PROGRESS:
-        limit //= 2
-    measures = dict(candidate.measures) | {
-        "lead": direction.lead,
-        "norm_limit": limit,
-        "progress": direction.progress,
-    }
-    score = lower_median(heard) if heard else None
-    verdict = Verdict(candidate.index, Reason.ADMITTED, score, measures=measured(measures), heard=heard)
+    """Return the verdict on an update under rules 6 and 7, without its weight."""
+    gates, verdict = given.config.gates, with_scores(given, candidate, usual, direction, scorer_weights)
     if given.is_pair(usual.influence):
         return verdict
     if direction.is_reversed:
         return replace(verdict, reason=Reason.REVERSED)
-    is_long = isqrt(candidate.square) > limit
+    is_long = isqrt(candidate.square) > norm_limit(given, candidate, usual, direction)
     floor = max(gates.score_floor, -gates.regret_limit) if is_long else gates.score_floor
     return replace(verdict, reason=Reason.LOW_SCORE) if _is_below(given, verdict, floor) else verdict
+
+
+def with_scores(
+    given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
+) -> Verdict:
+    """Return the verdict that admits an update, with the scores that count and its direction."""
+    heard = counted_scores(given, scorer_weights, candidate.index)
+    measures = dict(candidate.measures) | {
+        "lead": direction.lead,
+        "norm_limit": norm_limit(given, candidate, usual, direction),
+        "progress": direction.progress,
+    }
+    score = lower_median(heard) if heard else None
+    return Verdict(candidate.index, Reason.ADMITTED, score, measures=measured(measures), heard=heard)
+
+
+def norm_limit(given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction) -> int:
+    """Return the norm beyond which an update is long."""
+    return _norm_limit(given, candidate, usual) // (2 if direction.progress < AGAINST_PROGRESS else 1)
 
 
 def _norm_limit(given: RoundInput, candidate: Candidate, usual: Usual) -> int:

@@ -27,6 +27,9 @@ RELATED: Final = 9
 POWERFUL: Final = 20
 FAINT: Final = 8
 FEWEST: Final = 256
+UNCONFIRMED, LONG_UNCONFIRMED = "unconfirmed", 8
+"""From rules 8, the measure with the rounds in a row in which an author brought nothing new; and how many of
+them stand for a bad name."""
 
 
 def relations(remainders: Exact, influence: Mapping[int, int], sampled: int) -> Mapping[int, int]:

@@ -1,10 +1,11 @@
 """What a member's agreed size allows its update of a network.
 
 Rules:
+- from rules 8, a member for which the configuration has no size has its first credible claim for one;
 - a member with an agreed size has at most so many examples, whatever it claims;
 - more examples mean more steps, and a longer update. So the limits on its norm grow with the square root of
   its examples over the usual number: its **room**. A claim alone gives no room;
-- they all count for its weight if its update's score is not below 0. Otherwise they count up to `sample_cap`
+- they all count for its weight if its update is harmless. Otherwise they count up to `sample_cap`
   times the usual number, or times the mean of what the others count with. So a giant that harms the others
   does not outweigh them, and a large member with unlike data keeps its share;
 - a claim beyond BEYOND_AGREED times the agreed size, or without one BEYOND_USUAL times the usual number, is
@@ -14,14 +15,15 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
 from typing import Final
 
-from ledgerfed.consensus.round_input import Candidate, RoundInput
+from ledgerfed.consensus.draw import FIRST_CLAIM
+from ledgerfed.consensus.round_input import Candidate, RoundInput, last_measures
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.score import ONE, lower_median
 
 BEYOND_AGREED: Final = 16
 BEYOND_USUAL: Final = 10_000
@@ -30,7 +32,20 @@ BEYOND_USUAL: Final = 10_000
 def agreed_size(given: RoundInput, index: int) -> int:
     """Return a member's agreed size; 0 if it has none."""
     training = given.config.training
-    return training.size_of(index) if training is not None and given.config.gates.step_memory else 0
+    if training is None or not given.config.gates.step_memory:
+        return 0
+    return training.size_of(index) or first_claim(given, index)
+
+
+def first_claim(given: RoundInput, index: int) -> int:
+    """Return a member's first credible claim, which may be this round's; 0 before it, or before rules 8."""
+    if not given.rules.needs_harm:
+        return 0
+    if first := last_measures(given, index).get(FIRST_CLAIM):
+        return first
+    claims = {opening.index: opening.n_samples for opening in given.evidence.openings}
+    is_credible = index in claims and claims[index] <= BEYOND_USUAL * lower_median([*claims.values()])
+    return claims[index] if is_credible else 0
 
 
 def within_size(given: RoundInput, candidate: Candidate) -> Candidate:
@@ -56,13 +71,13 @@ def room_for(examples: int, usual_examples: int) -> int:
 
 
 def unlocked(
-    given: RoundInput, voters: Sequence[Candidate], scores: Mapping[int, int | None], usual_examples: int
+    given: RoundInput, voters: Sequence[Candidate], harmless: Collection[int], usual_examples: int
 ) -> Mapping[int, int]:
     """Return the examples that count, by index, for those of the `voters` that have an agreed size."""
     cap = given.config.gates.sample_cap
     claims = {c.index: vector_of(c).n_samples for c in voters}
     sized = [index for index in claims if agreed_size(given, index)]
-    whole = {index: claims[index] for index in sized if (scores[index] or 0) >= 0}
+    whole = {index: claims[index] for index in sized if index in harmless}
     counted = {index: min(claim, cap * usual_examples >> 16) for index, claim in claims.items()} | whole
     total, others = sum(counted.values()), max(1, len(counted) - 1)
     return {

@@ -10,7 +10,10 @@ Rules:
 - a rule that weighs whole updates gives each a part. Its share is that part times its author's influence,
   its examples up to `sample_cap` times the usual number, and `stale_discount` for each model by which its
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
-- unlocked examples count in full. Among three or more, that raises no share beyond a third;
+- in a calm round (`consensus.vector.harm`), centered clipping gives all updates the same part. It would damp
+  half of them in any round, and so the members with rare classes;
+- unlocked examples count in full. Among three or more, that raises no share beyond the sum of all but the two
+  largest, which is less than half; before rules 8, nor beyond a third;
 - under the mean and centered clipping, the spared update (`consensus.vector.unlike`) has at least the weight
   that its share gives without rule and clipping, as long as it moves the model by at most LONGEST_PULL of the
   usual norm. A third of the members can do as much together;
@@ -54,11 +57,16 @@ class Usual:
 
 @dataclass(frozen=True, slots=True)
 class Leeway:
-    """The `examples` that agreed sizes unlock by index, the `spared` update, and the running `statistics`."""
+    """The `examples` that agreed sizes unlock by index, the `spared` update, and the running `statistics`.
+
+    An `unscored` update gets no longer norm for its examples: its author's last one may have been a bait.
+    """
 
     examples: Mapping[int, int] = field(default_factory=dict)
     spared: int | None = None
     statistics: Statistics = field(default_factory=Statistics)
+    unscored: frozenset[int] = frozenset()
+    is_calm: bool = False
 
     def room(self, index: int, usual: Usual) -> int:
         """Return the Q16 factor on the longest norm of an update."""
@@ -86,7 +94,7 @@ def for_a_pair(given: RoundInput, usual: Usual) -> Usual:
 
 def clipping(given: RoundInput, candidate: Candidate, usual: Usual, leeway: Leeway = NO_LEEWAY) -> int:
     """Return the Q16 factor that cuts an update to the longest norm that counts."""
-    room = leeway.room(candidate.index, usual)
+    room = ONE if candidate.index in leeway.unscored else leeway.room(candidate.index, usual)
     of_weights = ratio_cap(isqrt(candidate.square), given.config.gates.trace_cap * room >> 16, usual.norm)
     return min(of_weights, leeway.statistics.clipping(candidate.index, usual.influence, room))
 
@@ -117,7 +125,8 @@ def weighed(
     else:
         hostile = _tolerated(rule, len(voters))
         seen = [clip * ONE // leeway.room(c.index, usual) for c, clip in zip(voters, clips, strict=True)]
-        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, seen, hostile, leeway)
+        is_plain = rule is Rule.MEAN or (leeway.is_calm and rule is Rule.CENTERED_CLIPPING)
+        parts = [1] * len(voters) if is_plain else _parts(given, voters, seen, hostile, leeway)
         shares = _shares(given, voters, parts, usual, leeway)
         found = [share * clip // max(1, sum(shares)) for share, clip in zip(shares, clips, strict=True)]
         if leeway.spared is not None and rule in _SPARING:
@@ -149,7 +158,7 @@ def _parts(
 def _shares(
     given: RoundInput, voters: Sequence[Candidate], parts: Sequence[int], usual: Usual, leeway: Leeway
 ) -> list[int]:
-    """Return each update's share; what an agreed size adds to it ends at a third of all."""
+    """Return each update's share; what an agreed size adds to it ends below half of all."""
 
     def under(allowed: Leeway) -> list[int]:
         return [
@@ -163,7 +172,9 @@ def _shares(
     if len(voters) <= PAIR:
         return full
     rest = sorted(full)[:-1]
-    most = min(sum(rest) // 2, sum(rest[:-1]))  # the second keeps two giants to two thirds
+    most = sum(rest[:-1])  # two giants keep to two thirds
+    if not given.rules.needs_harm:
+        most = min(most, sum(rest) // 2)
     return [max(capped, min(share, most)) for capped, share in zip(under(NO_LEEWAY), full, strict=True)]
 
 

@@ -53,10 +53,12 @@ def network_config(
     rule: str | None = None,
     training: Training = _USUAL,
     limits: Mapping[str, int] | None = None,
+    rules: int = RULES_7.version,
 ) -> FederationConfig:
     """Return the configuration of a new network federation with so many members.
 
-    `rule` is one of NETWORK_RULES, by default the first. `limits` replaces thresholds by name.
+    `rule` is one of NETWORK_RULES, by default the first. `limits` replaces thresholds by name. A founder
+    and a simulation name the newest `rules`.
     Raises:
         InvalidValueError: there is no such rule, it cannot work with `training`, or members are too few.
     """
@@ -77,7 +79,7 @@ def network_config(
         aggregation=Aggregation(str(NETWORK_RULES[0] if rule is None else rule)),
         exchange=Exchange.VECTOR,
         training=training,
-        rules=RULES_7.version,
+        rules=rules,
     )
 
 

@@ -136,7 +136,7 @@ def with_basis(
     if file is not None:
         _tell_differences(file, decisions.plan, tell)
         return replace(decisions, basis=file.config.network).in_force(file.config, len(file.places))
-    decisions = replace(decisions, basis=_kept(home) or _stored(home, make()))
+    decisions = decisions.to_found(_kept(home) or _stored(home, make()))
     decisions.configuration(decisions.members, BLOCK_SECONDS)  # before anybody joins
     return decisions
 

@@ -60,7 +60,7 @@ def measured(
     if genesis.app is not None:
         plan, on_plan = plan_with_app(genesis.app, decisions.plan, decisions.members)
         decisions, of_client = replace(decisions, plan=plan), (*on_plan, *of_client)
-    config = replace(decisions, basis=genesis.basis).configuration(decisions.members, BLOCK_SECONDS)
+    config = decisions.to_found(genesis.basis).configuration(decisions.members, BLOCK_SECONDS)
     needed = min(ceil(SLOWER * (decisions.members + 1) * genesis.seconds), MOST_SECONDS)
     decisions = replace(
         decisions, plan=NetworkPlan.of(config), score_seconds=max(decisions.score_seconds, needed)

@@ -67,6 +67,8 @@ def without_rounds(file: FounderFile) -> tuple[FounderFile, dict[str, Any]]:
     """Return the file without its rounds' plan and windows, and those as fields of its decisions."""
     if file.privacy is not None:
         raise InvalidValueError(NO_SECURE_SUMS)
+    if "rules" in file.shared:
+        raise InvalidValueError("rules is no setting: a new federation has the newest; remove it")
     shared = dict(file.shared)
     rounds: dict[str, Any] = {name: shared.pop(name) for name in WINDOW_SECONDS if name in shared}
     rounds["plan"] = NetworkPlan.taken_from(shared)

@@ -25,10 +25,9 @@ from ledgerfed.tasks.network.training import Drafts
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Job:
-    """The scoring of the updates behind the `sealed` transcript, in so many `evaluations`."""
+    """The scoring of the updates behind the `sealed` transcript."""
 
     sealed: bytes
-    evaluations: int
     session: LearnerSession
     task: NetworkTask
     result: Future[tuple[int, ...]]
@@ -48,7 +47,7 @@ class Scoring:
     def begin_round(self) -> None:
         """Give up the last round's scoring, and estimate how long it would have taken."""
         job = self._job
-        share_done = 0.0 if job is None else job.session.evaluations / job.evaluations
+        share_done = 0.0 if job is None else job.session.evaluations / job.task.evaluations
         self._watch.give_up(min(1.0, share_done))
         self._watch.begin_round()
         if job is not None and not job.result.done():
@@ -80,7 +79,6 @@ class Scoring:
             result = self._node.work.start(lambda: task.scores(index, given, held))
             self._job = _Job(
                 sealed=view.sealed_transcript,
-                evaluations=len(held - {index}) + 1,
                 session=session,
                 task=task,
                 result=result,

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.tasks.network.clients.learner import Evaluated, Learner, Trained, Vector, evaluate_certified
 from ledgerfed.tasks.network.clients.worker import WorkerClient
 
 GRACE: Final = 2.0
@@ -52,7 +52,12 @@ class FirstWorker:
             self.is_idle.set()
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
-        found = self._learner.evaluate(vector, round_number)
+        return self._noted(vector, round_number, self._learner.evaluate(vector, round_number))
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        return self._noted(vector, round_number, evaluate_certified(self._learner, vector, round_number))
+
+    def _noted(self, vector: Vector, round_number: int, found: Evaluated) -> Evaluated:
         if math.isfinite(found.loss):
             self.newest = _Evaluation(vector, round_number, found.loss)
         return found
@@ -72,11 +77,17 @@ class Scorer:
         return self._first.train(vector, round_number)
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
+        return self._free(round_number).evaluate(vector, round_number)
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        return evaluate_certified(self._free(round_number), vector, round_number)
+
+    def _free(self, round_number: int) -> Learner:
         if self._round_of_second != round_number:
             if self._is_unlike or self._first.is_idle.wait(GRACE) or not self._can_stand_in():
-                return self._first.evaluate(vector, round_number)
+                return self._first
             self._round_of_second = round_number
-        return self._second.evaluate(vector, round_number)
+        return self._second
 
     def _can_stand_in(self) -> bool:
         has_trained, known = self._first.has_trained, self._first.newest

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from math import ceil
-from typing import Annotated, ClassVar, Final, Self
+from typing import Annotated, Any, ClassVar, Final, Self
 
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
@@ -16,10 +16,12 @@ from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Settings
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.document import Record, field_names
+from ledgerfed.protocol.document import Record, field_names, without_unset
+from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import TRANSFORMER
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
 
@@ -38,7 +40,8 @@ class NetworkDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it.
 
     The WINDOW_SECONDS are the longest waits for updates, for scores and for signatures.
-    `target`, `horizon` and `country` are those of the built-in Transformer's task.
+    `target`, `horizon` and `country` are those of the built-in Transformer's task. Without `rules` they are
+    rules 7, as an inviter or a proposer of an earlier release means.
     """
 
     CONSTANTS: ClassVar = {"task": NETWORK}
@@ -50,11 +53,14 @@ class NetworkDecisions(Settings):
     target: str = "weights"
     horizon: Annotated[int, 1, MOST_HORIZON] = 1
     country: str = ""
+    rules: int | None = None
 
     def __post_init__(self) -> None:
         if self.privacy is not None:
             raise InvalidValueError(NO_SECURE_SUMS)
         self.require_terms()
+        if self.rules is not None:
+            require_range("rules", RULES.require(self.rules, "the settings"), RULES_8.version, RULES.version)
         for name in WINDOW_SECONDS:
             if type(value := getattr(self, name)) is not int or not 0 < value <= MOST_SECONDS:
                 raise InvalidValueError(f"{name} is a whole number from 1 to {MOST_SECONDS}, got {value!r}")
@@ -63,8 +69,16 @@ class NetworkDecisions(Settings):
     @classmethod
     def beside(cls, linear: Settings, plan: NetworkPlan) -> Self:
         """Return the decisions to train the built-in Transformer on the files of a linear task."""
-        shared = {*field_names(cls)} & {*field_names(type(linear))} - {"basis"}
+        shared = {*field_names(cls)} & {*field_names(type(linear))} - {"basis", "rules"}
         return cls(plan=plan, **{name: getattr(linear, name) for name in shared})
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object; earlier releases refuse `rules`, so that may be missing."""
+        return without_unset(Settings.document(self), ("rules",))
+
+    def to_found(self, basis: NetworkBasis) -> Self:
+        """Return the decisions of a new federation with this basis, under the newest rules."""
+        return replace(self, basis=basis, rules=RULES_8.version)
 
     @property
     def agrees_on_sizes(self) -> bool:
@@ -94,7 +108,9 @@ class NetworkDecisions(Settings):
         """Return the configuration for `members` founding members on a chain with this block time."""
         basis, plan = self.require_basis(), self.plan
         usual = network_config(self.name, basis, members, rule=plan.rule, training=plan.training(Training()))
-        config = plan.applied(self.applied(usual, block_seconds))
+        config = plan.applied(
+            self.applied(replace(usual, rules=self.rules or RULES_7.version), block_seconds)
+        )
         blocks = {
             name.removesuffix("_seconds"): min(ceil(getattr(self, name) / block_seconds), _MOST_BLOCKS)
             for name in WINDOW_SECONDS
@@ -105,7 +121,8 @@ class NetworkDecisions(Settings):
     def in_force(self, config: FederationConfig, members: int) -> Self:
         """Return the decisions with the plan of a founded federation, which has so many members now."""
         plan = NetworkPlan.of(config)
-        return replace(self, plan=plan, members=max(FEWEST_MEMBERS, min(members, MOST_FOUNDERS)))
+        rules = config.rules if config.least_rules > RULES_7.version else None
+        return replace(self, plan=plan, rules=rules, members=max(FEWEST_MEMBERS, min(members, MOST_FOUNDERS)))
 
 
 def model_in_words(basis: NetworkBasis) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.network_credit import AS_UNLIKE, LOST, Claim, was_excused, why_unearned
+from ledgerfed.audit.results.network_credit import AS_UNLIKE, LOST, Claim, cautions, was_excused, why_unearned
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
 from ledgerfed.membership.size_notes import vote_for
@@ -29,6 +29,7 @@ class SizeNotes:
         self._sizes: tuple[str, ...] = ()
         self._claims: dict[tuple[int, bool], Claim] = {}
         self._excused: set[int] = set()
+        self._giants: set[str] = set()
 
     def look(self, chain: ChainView) -> None:
         """Say the sizes at the start, and after an epoch that changes them."""
@@ -38,6 +39,7 @@ class SizeNotes:
         file = as_registered(require_founded(self._home), chain.view.members, chain.config)
         own = own_size_in_words(file, self._seat.index, self._stated)
         before, self._sizes = self._sizes, (*sizes_in_force(file), *filter(None, [own]))
+        self._giants |= {line.partition(":")[0] for line in self._sizes}
         for line in self._sizes:
             if line not in before:
                 self._seat.on_progress(Progress(chain.view.round, self._seat.index, "sizes", line))
@@ -49,6 +51,10 @@ class SizeNotes:
 
     def _of_round(self, manifest: Manifest) -> Iterator[tuple[str, str]]:
         names = self._seat.names()
+        for line in cautions([manifest], lambda index: names.get(index, "a former member")):
+            if (giant := line.partition(":")[0]) not in self._giants:
+                self._giants.add(giant)
+                yield "sizes", line
         for verdict in (one for one in manifest.verdicts if one.index in names):
             name, claim = names[verdict.index], Claim.of(verdict)
             if why := why_unearned(verdict):

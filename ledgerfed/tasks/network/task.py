@@ -65,7 +65,7 @@ class NetworkTraining(VectorTask):
     def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
         del home
         basis = self.tried(founder, tell, timed=False).basis
-        return replace(decisions_of(founder), basis=basis), "; the hash changes with the first weights"
+        return decisions_of(founder).to_found(basis), "; the hash changes with the first weights"
 
     def require_suitable(self, site: Site, name: str, basis: NetworkBasis) -> None:
         """Raise ConfigurationError unless a member names what the federation trains, and no more."""

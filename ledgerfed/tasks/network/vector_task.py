@@ -98,6 +98,7 @@ class VectorTask(Task):
         decisions = replace(
             earlier,
             basis=None,
+            rules=None,
             plan=plan,
             score_seconds=max(earlier.score_seconds, measured.score_seconds),
             **given_for(type(earlier), request.options),
@@ -107,7 +108,7 @@ class VectorTask(Task):
     def settings_in_words(self, settings: NetworkDecisions) -> dict[str, str]:
         basis, own = settings.require_basis(), settings.own_document()
         of_model = {"model": model_in_words(basis), "basis": f"hash 0x{basis.hash().hex()}"}
-        others = {key: value for key, value in own.items() if key not in ("task", "plan", "basis")}
+        others = {key: value for key, value in own.items() if key not in ("task", "plan", "basis", "rules")}
         return in_words(of_model | settings.plan.as_written() | others)
 
     def from_proposers_data(self, settings: NetworkDecisions) -> str:
@@ -122,9 +123,7 @@ class VectorTask(Task):
     def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
         del home
         genesis = in_scratch(lambda scratch: self.genesis(scratch, founder, tell))
-        return replace(
-            decisions_of(founder), basis=genesis.basis
-        ), "; the hash changes with the first weights"
+        return decisions_of(founder).to_found(genesis.basis), "; the hash changes with the first weights"
 
     def check(self, site: Site, settings: NetworkDecisions) -> None:
         refuse_options(site.options, settings.task_name())

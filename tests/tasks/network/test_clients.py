@@ -66,7 +66,9 @@ def test_a_client_gets_its_own_types_the_round_and_the_members_keys():
         (a.dtype, a.shape, a.tolist()) for a in arrays()
     ]
     assert isinstance(seen[0][1], np.ndarray)
-    assert seen[1] == {"lr": 0.1, "server_round": 3, "current_round": 3}
+    assert seen[1] == {"lr": 0.1, "server_round": 3, "current_round": 3, "scoring": True}
+    learner(evaluate=lambda *given: seen.extend(given) or (0, 1, {})).evaluate_certified(VECTOR, 3)
+    assert "scoring" not in seen[3]
 
 
 def test_a_client_that_trains_in_place_and_keeps_its_arrays_changes_no_vector():

@@ -22,7 +22,7 @@ from ledgerfed.protocol.network_basis import (
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, Config, Traits
 from ledgerfed.tasks.network.clients.grid import scale_for, small_weights
 from ledgerfed.tasks.network.clients.learner import Evaluated, Trained, Vector
-from ledgerfed.tasks.network.clients.round_config import MemberConfig, with_keys
+from ledgerfed.tasks.network.clients.round_config import SCORING, MemberConfig, with_keys
 from ledgerfed.tasks.network.clients.round_config import round_config as round_config
 from ledgerfed.tasks.network.clients.running_statistics import marked
 from ledgerfed.tasks.network.clients.time_limit import Turns
@@ -83,7 +83,13 @@ class ClientLearner:
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
         """Return the result of the client's `evaluate`; the loss is inf if it is not finite."""
-        config = round_config(self._config, round_number)
+        return self._evaluated(vector, round_config(self._config, round_number) | SCORING)
+
+    def evaluate_certified(self, vector: Vector, round_number: int) -> Evaluated:
+        """Like `evaluate`, for a point of the member's learning curve."""
+        return self._evaluated(vector, round_config(self._config, round_number))
+
+    def _evaluated(self, vector: Vector, config: Config) -> Evaluated:
         loss, examples, metrics = self._turns.run(
             "evaluate", lambda: self._client.evaluate(to_arrays(self._tensors, vector), config)
         )

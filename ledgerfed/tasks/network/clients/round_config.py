@@ -5,7 +5,9 @@ Rules:
   round has a number too;
 - a function counts models, as a Flower server does. It gets 1 for the round that makes the first model, and
   the same number again after an abort. `server_round` and `current_round` are then that number;
-- it is called once for each number, and never for `get_parameters`, which belongs to no round.
+- it is called once for each number, and never for `get_parameters`, which belongs to no round;
+- `evaluate` also gets SCORING, unless its model is a certified one. So a client that logs its losses can
+  keep other members' updates out of its learning curve.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
 
@@ -16,13 +18,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any, Final, TypeAlias
 
 from ledgerfed.errors import FitError
 from ledgerfed.tasks.network.clients.client_calls import Config, members_code
 
 ConfigFunction: TypeAlias = Callable[[int], Mapping[str, Any]]
 MemberConfig: TypeAlias = Mapping[str, Any] | ConfigFunction
+SCORING: Final = {"scoring": True}
 
 
 class RoundNumber(int):

@@ -23,7 +23,10 @@ import numpy as np
 from ledgerfed.consensus import RoundInput, needed_shards, pass_gates, shard_limit
 from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.round_input import Candidate
+from ledgerfed.consensus.vector.doubts import to_be_scored
 from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.survey import Survey, survey
+from ledgerfed.consensus.vector.weights import Leeway, clipping
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.node.training.self_check import unless_refused
 from ledgerfed.node.training.task import RoundStart
@@ -31,11 +34,11 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
-from ledgerfed.protocol.score import GATED, NOT_HELD
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.tasks.network.clients.grid import coarse_variances, small_changes
 from ledgerfed.tasks.network.clients.learner import Learner, ShardStore, Trained, Vector
-from ledgerfed.tasks.network.clients.scoring import scores_of_losses
+from ledgerfed.tasks.network.clients.scoring import most_scored, score_against, scores_of_losses
 from ledgerfed.tasks.network.clients.vectors import Compressor, moved, read_difference, read_model
 
 _LOG: Final = logging.getLogger("ledgerfed.neural")
@@ -45,6 +48,7 @@ class NetworkTask:
     """The `training.task.Task` of a member with a `Learner`.
 
     `scoring_failure` says why the member gave no scores in the last round that it was asked to; else None.
+    `evaluations` is how many that round's scoring takes, once that is known.
     `on_trained` gets the result of each training, whatever becomes of its update.
     """
 
@@ -62,6 +66,7 @@ class NetworkTask:
         self._compressor = Compressor(self._basis, self._training)
         self._before: tuple[bytes, Vector] | None = None
         self.scoring_failure: str | None = None
+        self.evaluations = 1
 
     def update(self, start: RoundStart) -> VectorUpdate:
         """Train from the round's model and return the update; FitError or InvalidValueError: why none."""
@@ -101,7 +106,9 @@ class NetworkTask:
             self._on_trained(start, replace(trained, notes=tuple(notes)))
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
-        """Return validator `index`'s scores; it evaluates the base model and each other update once.
+        """Return validator `index`'s scores; it evaluates each update that needs one, and an ordinary one.
+
+        Before rules 8, it evaluates the base model and each other update.
 
         If its client fails on the base model, it abstains: GATED says that it holds an update and gives no
         score. The others then decide without it. An update on which alone the client fails scores -1.
@@ -111,30 +118,69 @@ class NetworkTask:
         for candidate in candidates:
             if candidate.opening is not None:
                 scores[candidate.index] = GATED
-        others = [c for c in candidates if c.reason is None and c.index != index]
+        passed = [c for c in candidates if c.reason is None]
         self.scoring_failure = None
         try:
-            measured = self._measured(given, others) if others else {}
+            measured = self._of_passed(given, passed, index) if passed else {}
         except FitError as error:
             measured, self.scoring_failure = {}, str(error)
             _LOG.info("round %d: member %d gives no scores: %s", given.evidence.round, index, error)
         return tuple(measured.get(place, score) for place, score in enumerate(scores))
 
+    def _of_passed(self, given: RoundInput, passed: Sequence[Candidate], index: int) -> Mapping[int, int]:
+        if not given.rules.needs_harm:
+            others = {c.index: c for c in passed if c.index != index}
+            self.evaluations = len(others) + 1
+            return self._measured(given, [*others.values()]) if others else {}
+        seen = survey(given, passed)
+        needy, plain = to_be_scored(given, seen)
+        others = {c.index: c for c in seen.passed if c.index != index}
+        chosen = [others[one] for one in needy[: most_scored(given)] if one in others]
+        if not chosen:
+            return {}
+        self.evaluations, plain = len(chosen) + 1, [one for one in plain if one != index]
+        return self._compared(given, seen, chosen, others[plain[index % len(plain)]] if plain else None)
+
+    def _compared(
+        self, given: RoundInput, seen: Survey, chosen: Sequence[Candidate], ordinary: Candidate | None
+    ) -> Mapping[int, int]:
+        """Return the scores of updates against an `ordinary` one, or else against the base model.
+
+        Each is clipped as it would be if its claim counted: what is cut off does no harm.
+        """
+        base = read_model(self._basis, given.base, given.shard)
+
+        def loss(c: Candidate) -> float:
+            leeway = Leeway({c.index: vector_of(c).n_samples}, statistics=seen.statistics)
+            return self._loss(given, base, c, clipping(given, c, seen.usual, leeway) / ONE)
+
+        usual = np.inf if ordinary is None else loss(ordinary)
+        if not np.isfinite(usual):
+            usual = self._base_loss(given, base)
+        return {c.index: score_against(usual, loss(c)) for c in chosen}
+
     def _measured(self, given: RoundInput, others: Sequence[Candidate]) -> Mapping[int, int]:
-        base, number = read_model(self._basis, given.base, given.shard), given.evidence.round
-        before = self._learner.evaluate(base, number).loss
-        if not np.isfinite(before):
+        base = read_model(self._basis, given.base, given.shard)
+        before = self._base_loss(given, base)
+        return scores_of_losses(before, {c.index: self._loss(given, base, c) for c in others})
+
+    def _base_loss(self, given: RoundInput, base: Vector) -> float:
+        loss = self._learner.evaluate(base, given.evidence.round).loss
+        if not np.isfinite(loss):
             raise FitError("evaluate gives no finite loss for the certified model; check the member's data")
-        after = {}
-        for candidate in others:
-            vector = moved(self._basis, base, read_difference(self._basis, vector_of(candidate), given.shard))
-            try:
-                after[candidate.index] = self._learner.evaluate(vector, number).loss
-            except FitError as error:
-                self._learner.evaluate(base, number)  # raises too if the client is at fault, not the update
-                after[candidate.index] = np.inf
-                _LOG.info("round %d: the update of member %d fails here: %s", number, candidate.index, error)
-        return scores_of_losses(before, after)
+        return loss
+
+    def _loss(self, given: RoundInput, base: Vector, candidate: Candidate, share: float = 1.0) -> float:
+        """Return the loss of the base model with a `share` of an update; infinity if only that fails."""
+        difference = read_difference(self._basis, vector_of(candidate), given.shard)
+        vector = moved(self._basis, base, np.float32(share) * difference)
+        number = given.evidence.round
+        try:
+            return self._learner.evaluate(vector, number).loss
+        except FitError as error:
+            self._learner.evaluate(base, number)  # raises too if the client is at fault, not the update
+            _LOG.info("round %d: the update of member %d fails here: %s", number, candidate.index, error)
+            return np.inf
 
     def _compressor_for(self, start: RoundStart) -> Compressor:
         """Return the compressor for the epoch's `training`, with the residual that this update owes."""

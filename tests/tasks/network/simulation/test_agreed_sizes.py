@@ -31,12 +31,14 @@ def last_of(fed):
     return fed.verdicts().groupby("member").last().loc["big"]
 
 
-def test_without_an_agreed_size_a_large_claim_is_cut_and_the_notes_say_how_to_agree():
+def test_a_first_claim_counts_and_a_smaller_agreed_size_caps_it():
     fed = lf.simulate_network(clients(), 2)
-    assert [*last_of(fed)[["claimed", "counted"]]] == [600, 120]
-    (note,) = (one for one in fed.notes if "claims" in one)
-    assert "'big' (2; last 120 of 600 examples counted, as it has no agreed size)" in note
-    assert 'sizes="claimed"' in note
+    assert [*last_of(fed)[["claimed", "counted"]]] == [600, 600]
+    (note,) = (one for one in fed.notes if "backdoor" in one)
+    assert note.startswith("'big' has the agreed size 600: about 77 % of the examples, and up to 40 %")
+    assert note.endswith("Members can cap it with a smaller size")
+    capped = lf.simulate_network(clients(), 2, sizes={"big": 100})
+    assert [*last_of(capped)[["claimed", "counted"]]] == [600, 100]
 
 
 def test_claimed_sizes_are_the_named_ones_cost_no_further_fit_and_name_the_giant():

@@ -16,7 +16,7 @@ from ledgerfed.tasks.network.clients.flower.records import numbers_in
 from ledgerfed.tasks.network.clients.flower.refusal import RefusedAppError
 from ledgerfed.tasks.network.clients.flower.strategies import SECURE_AGGREGATION
 
-_CLIPPING: Final = "only clips for a server that adds the noise; use LocalDpMod"
+_CLIPPING: Final = "only clips for a server that adds the noise; run DP-SGD in the ClientApp"
 _REFUSED_MODS: Final = {
     "secagg_mod": SECURE_AGGREGATION,
     "secaggplus_mod": SECURE_AGGREGATION,

@@ -22,7 +22,7 @@ from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics,
 from ledgerfed.tasks.network.clients.flower.refusal import RefusedAppError
 from ledgerfed.tasks.network.clients.flower.state import AppState
 from ledgerfed.tasks.network.clients.learner import Evaluated
-from ledgerfed.tasks.network.clients.round_config import MemberConfig, called
+from ledgerfed.tasks.network.clients.round_config import SCORING, MemberConfig, called
 from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.clients.worker_wire import Message
 
@@ -181,6 +181,7 @@ class HostedApp:
         """Return the ClientApp's reply without its state, which the member takes over if it `keeps` it."""
         before = member.state.records
         config = called(member.config, step) if callable(member.config) else dict(member.config)
+        config |= {} if keeps else SCORING
         head, arrays = self._ask(
             kind,
             [*model, *before.values()],

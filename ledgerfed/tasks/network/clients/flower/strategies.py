@@ -28,7 +28,7 @@ _RULES: Final = {
 }
 _NOISE: Final = (
     "needs a trusted server that adds the noise, and members read each other's updates; remove the wrapper, "
-    "and add the noise in the ClientApp with LocalDpMod or Opacus"
+    "and run DP-SGD in the ClientApp"
 )
 _REFUSED: Final = {
     "DifferentialPrivacy": _NOISE,

@@ -1,0 +1,95 @@
+"""Which updates of a network raise a doubt, and which of them validators score; from rules 8.
+
+An update that raises none needs no evaluation. Rules:
+- an update **climbs** if its author asks for more of a step after the model has taken it, while the usual
+  member asks for less (`consensus.vector.course`). Descent on a loss gives the opposite, however
+  unlike the data are;
+- it is **doubtful** if it is reversed or longer than its limit (`consensus.vector.judging`);
+- it is **large** if its examples count for more than `sample_cap` times the usual number;
+- doubtful and large updates are scored, in the order of a lot that favours those that would move the model
+  most and have waited longest. The lot follows from the sealed leaves, so no author knows it in time;
+- if there is none, every second round scores one update by that lot.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from math import isqrt
+from typing import Final
+
+from ledgerfed.consensus.round_input import Candidate, RoundInput, last_measures, order_key
+from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.judging import norm_limit
+from ledgerfed.consensus.vector.survey import Survey
+from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.score import ONE, weighted_median
+
+CLIMBED, LAST_SCORE, WAITED = "climbed", "last_score", "waited"
+"""The measures with the rounds in a row that an update's author has climbed, with its newest score, and with
+the rounds since that."""
+PERSISTENT: Final = 4
+"""So many climbs in a row are no chance."""
+LONGEST_WAIT: Final = 8
+"""An older score is forgotten."""
+_CLEARLY: Final = 8
+"""A climb exceeds the usual descent over this."""
+
+
+@dataclass(frozen=True, slots=True)
+class Doubt:
+    """What speaks against an update; its author has `climbed` in so many rounds in a row up to this."""
+
+    is_reversed: bool
+    is_long: bool
+    is_large: bool
+    climbed: int
+
+    @property
+    def is_doubtful(self) -> bool:
+        """Whether a bad score rejects it."""
+        return self.is_reversed or self.is_long
+
+    @property
+    def is_no_descent(self) -> bool:
+        """Whether it is rejected without a score."""
+        return self.climbed >= (1 if self.is_reversed else PERSISTENT)
+
+
+def doubts(given: RoundInput, found: Survey) -> Mapping[int, Doubt]:
+    """Return what speaks against each update, by index."""
+    usual, bearings = found.usual, found.bearings
+    response = weighted_median([bearings[i].response for i in usual.influence], [*usual.influence.values()])
+
+    def of(c: Candidate) -> Doubt:
+        own, direction = bearings[c.index], found.directions[c.index]
+        climbs = own.is_new and not c.staleness and response < 0 and own.response > -response // _CLEARLY
+        return Doubt(
+            is_reversed=direction.is_reversed,
+            is_long=isqrt(c.square) > norm_limit(given, c, usual, direction),
+            is_large=vector_of(c).n_samples * ONE > given.config.gates.sample_cap * usual.samples,
+            climbed=climbs * (last_measures(given, c.index).get(CLIMBED, 0) + 1),
+        )
+
+    return {c.index: of(c) for c in found.passed}
+
+
+def to_be_scored(given: RoundInput, found: Survey) -> tuple[list[int], list[int]]:
+    """Return the updates that need a score, the most urgent first, and the others that have influence."""
+    against, leaves = doubts(given, found), b"".join(one.leaf for one in given.evidence.leaves)
+    seed = keccak(word(given.evidence.round) + leaves)
+
+    def urgency(c: Candidate) -> int:
+        waited = last_measures(given, c.index).get(WAITED, LONGEST_WAIT) + 1
+        lot = int.from_bytes(order_key(seed, c.index)[:4])
+        return waited * vector_of(c).n_samples * isqrt(c.square) * lot
+
+    ordered = [c.index for c in sorted(found.passed, key=urgency, reverse=True)]
+    ordered = [index for index in ordered if not against[index].is_no_descent]
+    needy = [index for index in ordered if against[index].is_doubtful or against[index].is_large]
+    plain = [index for index in ordered if index not in needy and found.usual.influence[index]]
+    if not needy and given.evidence.round % 2:
+        return plain[:1], plain[1:]
+    return needy, plain
