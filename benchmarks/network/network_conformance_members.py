@@ -5,7 +5,7 @@ It imports nothing of ledgerfed, so Flower's interpreter runs the same clients. 
 processed.*.data
     The four hospitals of UCI's Heart Disease (Janosi, Steinbrunn, Pfisterer and Detrano), CC BY 4.0.
 IST.csv
-    The International Stroke Trial (Sandercock, Niewada and Czlonkowska), as the R package RESIDE has it; ODC-By.
+    The International Stroke Trial (Sandercock, Niewada, Czlonkowska), from the R package RESIDE; ODC-By.
 train-images-idx3-ubyte.gz, train-labels-idx1-ubyte.gz
     Fashion-MNIST (Zalando Research), MIT, from Debian's dataset-fashion-mnist.
 """

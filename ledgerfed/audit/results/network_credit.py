@@ -22,7 +22,7 @@ from ledgerfed.protocol.quorum import PAIR
 from ledgerfed.protocol.score import lower_median
 
 NOTHING_NEW: Final = "nothing new that other updates confirm"
-DOUBTED: Final = "a direction against the others' that was not shown to be harmless"
+DOUBTED: Final = "an unusual direction or length, and no harmless score"
 INCREDIBLE: Final = "a claim of examples that is not credible"
 LOST: Final = {
     NOTHING_NEW: "no weight and no reputation",

@@ -55,7 +55,7 @@ class Doubt:
     @property
     def is_no_descent(self) -> bool:
         """Whether it is rejected without a score."""
-        return self.climbed >= (1 if self.is_reversed else PERSISTENT)
+        return self.climbed >= PERSISTENT // (2 if self.is_reversed else 1)
 
 
 def doubts(given: RoundInput, found: Survey) -> Mapping[int, Doubt]:

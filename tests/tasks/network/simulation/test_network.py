@@ -42,7 +42,7 @@ def test_a_byzantine_member_is_named_with_its_rounds():
     clients = dict(zip("abcd", [*tiny_clients(3), SignFlipper(3)], strict=True))
     with pytest.warns(UserWarning, match="'d' was rejected in round") as said:
         fed = lf.simulate_network(clients, 3)
-    assert [str(one.message).split(":")[0][20:] for one in said] == ["round 1", "round 2, 3"]
+    assert [str(one.message).split(":")[0][20:] for one in said] == ["round 1, 2", "round 3"]
     assert fed.verdicts().groupby("member").weight.min().gt(0).tolist() == [True, True, True, False]
 
 
