@@ -38,6 +38,8 @@ WORSE: Final = 1.3
 FAR_WORSE: Final = 1.7
 FAR, MOST_DOUBT = 2.5, 3.0
 """From so many usual distances on, a level is another one; and the most that errors then count."""
+_STEADY: Final = 0.06
+"""The least usual distance, as a share of the level: one day off in a steady week is no shift."""
 _SOONER: Final = 3.5
 """How many times sooner the newest errors are forgotten."""
 _SEASONS: Final = 52
@@ -130,7 +132,7 @@ def _distance(values: Floats, width: int) -> Floats:
     """Return how far the mean of the last `width` rows is from the usual one, in usual distances; [T]."""
     level = np.where(np.arange(len(values)) < width - 1, np.nan, recent_mean(values, width))
     away = np.abs(level - _usual(level, _SEASONS * width))
-    usual = _usual(away, _SEASONS * width)
+    usual = np.maximum(_usual(away, _SEASONS * width), _STEADY * _usual(np.abs(level), _SEASONS * width))
     return np.asarray(np.divide(away, usual, out=np.zeros(len(values)), where=(usual > 0) & (away > 0)))
 
 
