@@ -105,7 +105,9 @@ def row(cases: Sequence[Case], theirs: Sequence[float]) -> tuple[float, bool]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("directory")
-    parser.add_argument("--seeds", nargs="+", type=int, default=range(31, 36), help="1 to 6 chose the rules")
+    parser.add_argument(
+        "--seeds", nargs="+", type=int, default=range(41, 46), help="lower ones chose the rules"
+    )
     asked, lost, passed = parser.parse_args(), [], []
     sys.stdout.write(f"| {' | '.join(HEADINGS)} |\n{'|---' * len(HEADINGS)}|\n")
     for attacks in ([""], ATTACKS):

@@ -29,7 +29,7 @@ from ledgerfed.consensus.vector.harm import SET_ASIDE, Findings, findings
 from ledgerfed.consensus.vector.judging import judged
 from ledgerfed.consensus.vector.next_model import next_shards
 from ledgerfed.consensus.vector.novelty import UNCONFIRMED
-from ledgerfed.consensus.vector.sizes import agreed_size, first_claim, overclaims, unlocked
+from ledgerfed.consensus.vector.sizes import agreed_size, first_claim, ordinary_size, overclaims, unlocked
 from ledgerfed.consensus.vector.survey import Survey, survey
 from ledgerfed.consensus.vector.unlike import unlike
 from ledgerfed.consensus.vector.weights import (
@@ -68,7 +68,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         examples=unlocked(given, voters, result.harmless, usual.samples),
         spared=apart.spared,
         statistics=seen.statistics,
-        is_calm=result.is_calm,
+        ordinary=ordinary_size(given),
         unscored=frozenset(i for i in found if found[i].score is None and given.rules.needs_harm),
     )
     weights, rule = weighed(given, voters, usual, leeway)

@@ -4,7 +4,8 @@ Rules:
 - from rules 8, a member for which the configuration has no size has its first credible claim for one;
 - a member with an agreed size has at most so many examples, whatever it claims;
 - more examples mean more steps, and a longer update. So the limits on its norm grow with the square root of
-  its examples over the usual number: its **room**. A claim alone gives no room;
+  its examples over the usual number: its **room**. From rules 8 it grows only beyond `sample_cap` times that
+  number, so only with a score. Before, a claim alone gives no room;
 - they all count for its weight if its update is harmless. Otherwise they count up to `sample_cap`
   times the usual number, or times the mean of what the others count with. So a giant that harms the others
   does not outweigh them, and a large member with unlike data keeps its share;
@@ -62,7 +63,12 @@ def room(given: RoundInput, candidate: Candidate, usual_examples: int) -> int:
     """Return the Q16 factor on the limits of an update's norm in the gates."""
     if not agreed_size(given, candidate.index):
         return ONE
-    return room_for(vector_of(candidate).n_samples, usual_examples)
+    return room_for(vector_of(candidate).n_samples, usual_examples * ordinary_size(given) >> 16)
+
+
+def ordinary_size(given: RoundInput) -> int:
+    """Return the Q16 multiple of the usual number of examples up to which a member has no more room."""
+    return max(ONE, given.config.gates.sample_cap) if given.rules.needs_harm else ONE
 
 
 def room_for(examples: int, usual_examples: int) -> int:

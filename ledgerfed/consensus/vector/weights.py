@@ -10,8 +10,8 @@ Rules:
 - a rule that weighs whole updates gives each a part. Its share is that part times its author's influence,
   its examples up to `sample_cap` times the usual number, and `stale_discount` for each model by which its
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
-- in a calm round (`consensus.vector.harm`), centered clipping gives all updates the same part. It would damp
-  half of them in any round, and so the members with rare classes;
+- from rules 8, centered clipping gives all updates the same part if none would have less than EVEN of the
+  largest. It would damp half of them in any round, and so the members with rare classes;
 - unlocked examples count in full. Among three or more, that raises no share beyond the sum of all but the two
   largest, which is less than half; before rules 8, nor beyond a third;
 - under the mean and centered clipping, the spared update (`consensus.vector.unlike`) has at least the weight
@@ -43,6 +43,7 @@ from ledgerfed.protocol.rule import BY_COORDINATE, Aggregation, Rule
 from ledgerfed.protocol.score import ONE, weighted_median
 
 LONGEST_PULL: Final = ONE // 3
+EVEN: Final = 2 * ONE // 3
 _SPARING: Final = (Rule.MEAN, Rule.CENTERED_CLIPPING)
 
 
@@ -60,17 +61,18 @@ class Leeway:
     """The `examples` that agreed sizes unlock by index, the `spared` update, and the running `statistics`.
 
     An `unscored` update gets no longer norm for its examples: its author's last one may have been a bait.
+    Room grows from the Q16 multiple `ordinary` of the usual examples on.
     """
 
     examples: Mapping[int, int] = field(default_factory=dict)
     spared: int | None = None
     statistics: Statistics = field(default_factory=Statistics)
     unscored: frozenset[int] = frozenset()
-    is_calm: bool = False
+    ordinary: int = ONE
 
     def room(self, index: int, usual: Usual) -> int:
         """Return the Q16 factor on the longest norm of an update."""
-        return room_for(self.examples.get(index, 0), usual.samples)
+        return room_for(self.examples.get(index, 0), usual.samples * self.ordinary >> 16)
 
 
 NO_LEEWAY: Final = Leeway()
@@ -125,8 +127,7 @@ def weighed(
     else:
         hostile = _tolerated(rule, len(voters))
         seen = [clip * ONE // leeway.room(c.index, usual) for c, clip in zip(voters, clips, strict=True)]
-        is_plain = rule is Rule.MEAN or (leeway.is_calm and rule is Rule.CENTERED_CLIPPING)
-        parts = [1] * len(voters) if is_plain else _parts(given, voters, seen, hostile, leeway)
+        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, seen, hostile, leeway)
         shares = _shares(given, voters, parts, usual, leeway)
         found = [share * clip // max(1, sum(shares)) for share, clip in zip(shares, clips, strict=True)]
         if leeway.spared is not None and rule in _SPARING:
@@ -152,7 +153,9 @@ def _parts(
         ]
         for row, (own, ours) in zip(products, factors, strict=True)
     ]
-    return rule_weights(rule, clipped, hostile, range(len(voters)))
+    parts = rule_weights(rule, clipped, hostile, range(len(voters)))
+    is_even = rule is Rule.CENTERED_CLIPPING and min(parts) * ONE >= EVEN * max(parts)
+    return [1] * len(parts) if is_even and given.rules.needs_harm else parts
 
 
 def _shares(

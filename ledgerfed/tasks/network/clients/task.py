@@ -25,6 +25,7 @@ from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.round_input import Candidate
 from ledgerfed.consensus.vector.doubts import to_be_scored
 from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.sizes import ordinary_size
 from ledgerfed.consensus.vector.survey import Survey, survey
 from ledgerfed.consensus.vector.weights import Leeway, clipping
 from ledgerfed.errors import FitError, InvalidValueError
@@ -151,7 +152,9 @@ class NetworkTask:
         base = read_model(self._basis, given.base, given.shard)
 
         def loss(c: Candidate) -> float:
-            leeway = Leeway({c.index: vector_of(c).n_samples}, statistics=seen.statistics)
+            leeway = Leeway(
+                {c.index: vector_of(c).n_samples}, statistics=seen.statistics, ordinary=ordinary_size(given)
+            )
             return self._loss(given, base, c, clipping(given, c, seen.usual, leeway) / ONE)
 
         usual = np.inf if ordinary is None else loss(ordinary)
