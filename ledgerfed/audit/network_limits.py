@@ -29,6 +29,6 @@ PASSING: Final = (
     ),
     ("a backdoor from one member", "mostly takes hold", "median or multi-krum"),
     ("a backdoor from a third of the members", "takes hold", "none"),
-    ("a backdoor from an agreed giant", "takes hold", "median or multi-krum, which lose the giant's data"),
+    ("a backdoor from a giant", "takes hold", "median or multi-krum, which lose the giant's data"),
 )
 PRICE: Final = "Both rules cost accuracy without an attack, most where a member alone holds a class."
