@@ -51,7 +51,7 @@ PASSING: Final = {
     "three adapt their harm to the gates": ("0.5", "adapted", 3),
     "one plants a backdoor": ("0.5", "backdoor", 1),
     "three plant a backdoor": ("0.5", "backdoor", 3),
-    "an agreed giant plants a backdoor": ("giant", "backdoor", 1),
+    "a giant plants a backdoor": ("giant", "backdoor", 1),
 }
 Cases = Sequence[Case]
 
@@ -69,9 +69,9 @@ class Measured:
 
 
 @cache
-def under_ledgerfed(case: Case, *, agreed: bool, rule: str | None, top_k: float | None) -> Measured:
-    """Return what a simulated federation reaches; if sizes are `agreed`, they are the true ones."""
-    sys.stderr.write(f"ledgerfed: {astuple(case)[1:]}, {agreed=}, {rule=}, {top_k=}\n")
+def under_ledgerfed(case: Case, *, rule: str | None, top_k: float | None) -> Measured:
+    """Return what a simulated federation reaches."""
+    sys.stderr.write(f"ledgerfed: {astuple(case)[1:]}, {rule=}, {top_k=}\n")
     (clients, test), judge = case.clients(), Cnn(case.seed, batch_norm=case.batch_norm)
     marked = with_trigger(test.x[test.y != 0])
     triggered, found = Rows(marked, np.zeros(len(marked), np.int64)), []
@@ -80,7 +80,6 @@ def under_ledgerfed(case: Case, *, agreed: bool, rule: str | None, top_k: float 
         if number > ROUNDS - LAST_ROUNDS:
             found.append([judge.accuracy(parameters, rows) for rows in (test, triggered)])
 
-    sizes = {str(at): len(client.training) for at, client in enumerate(clients)} if agreed else None
     with warnings.catch_warnings(
         action="ignore", category=UserWarning
     ):  # rejections, which are counted below
@@ -89,7 +88,6 @@ def under_ledgerfed(case: Case, *, agreed: bool, rule: str | None, top_k: float 
             ROUNDS,
             rule=rule,
             top_k=top_k,
-            sizes=sizes,
             on_round=on_round,
             on_progress=lambda _: None,
         )
@@ -104,11 +102,9 @@ def under_ledgerfed(case: Case, *, agreed: bool, rule: str | None, top_k: float 
     )
 
 
-def ours(
-    cases: Cases, *, agreed: bool = False, rule: str | None = None, top_k: float | None = None
-) -> Measured:
+def ours(cases: Cases, *, rule: str | None = None, top_k: float | None = None) -> Measured:
     """Return the means over the seeds, but the worst reputations."""
-    runs = [under_ledgerfed(case, agreed=agreed, rule=rule, top_k=top_k) for case in cases]
+    runs = [under_ledgerfed(case, rule=rule, top_k=top_k) for case in cases]
     means = Measured(*np.mean([astuple(run) for run in runs], axis=0))
     return replace(means, honest=min(run.honest for run in runs), others=max(run.others for run in runs))
 
@@ -123,13 +119,13 @@ def fedavg(cases: Cases) -> float:
 
 
 def clean(seeds: Cases) -> Iterator[Iterable[object]]:
-    """Yield the table of honest members with unlike data; each cell is without and with agreed sizes."""
+    """Yield the table of honest members with unlike data."""
     yield "split", "FedAvg, %", "ledgerfed, %", "rejected, %", "earned nothing, %", "lowest reputation"
     for name, split in SPLITS.items():
         cases = _with(seeds, split=split)
-        both = ours(cases), ours(cases, agreed=True)
-        shares = (" / ".join(_percent(getattr(one, key)) for one in both) for key in _OF_HONEST)
-        yield name, _percent(fedavg(cases)), *shares, " / ".join(f"{one.honest:.2f}" for one in both)
+        found = ours(cases)
+        shares = (_percent(getattr(found, key)) for key in _OF_HONEST)
+        yield name, _percent(fedavg(cases)), *shares, f"{found.honest:.2f}"
 
 
 def batch_norm(seeds: Cases) -> Iterator[Iterable[object]]:
@@ -142,16 +138,16 @@ def batch_norm(seeds: Cases) -> Iterator[Iterable[object]]:
 
 
 def riders(seeds: Cases) -> Iterator[Iterable[object]]:
-    """Yield the table of three misbehaving members; each cell is without and with agreed sizes."""
+    """Yield the table of three misbehaving members."""
     yield "three of ten send", "accuracy, %", "their highest reputation", "lowest honest reputation"
     yield "nothing, under FedAvg", _percent(fedavg(_with(seeds, count=3))), "", ""
     for name, behaviour in ({"nothing": ""} | RIDERS).items():
-        both = [ours(_with(seeds, behaviour=behaviour, count=3), agreed=agreed) for agreed in (False, True)]
+        found = ours(_with(seeds, behaviour=behaviour, count=3))
         yield (
             name,
-            " / ".join(_percent(one.accuracy) for one in both),
-            " / ".join(f"{one.others:.2f}" for one in both) if behaviour else "",
-            " / ".join(f"{one.honest:.2f}" for one in both),
+            _percent(found.accuracy),
+            f"{found.others:.2f}" if behaviour else "",
+            f"{found.honest:.2f}",
         )
 
 
@@ -162,8 +158,8 @@ def passing(seeds: Cases) -> Iterator[Iterable[object]]:
         cases = _with(seeds, split=split)
         yield name, "", "", *(_percent(ours(cases, rule=rule).accuracy) for rule in (None, *RULES[1:]))
     for name, (split, behaviour, count) in PASSING.items():
-        cases, agreed = _with(seeds, split=split, behaviour=behaviour, count=count), split == "giant"
-        found = [ours(cases, agreed=agreed, rule=rule) for rule in (None, *RULES[1:])]
+        cases = _with(seeds, split=split, behaviour=behaviour, count=count)
+        found = [ours(cases, rule=rule) for rule in (None, *RULES[1:])]
         cells = (
             _percent(one.accuracy) + f" ({100 * one.trigger:.0f})" * (behaviour == "backdoor")
             for one in found

@@ -67,8 +67,8 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     if found.file.config.has_descent:
         document["fit"], of_fit = _fit(directory, found)
     if found.file.config.network is not None:
-        document["cautions"] = _cautions(directory, found)
-        of_fit = [f"Caution: {line}." for line in document["cautions"]]
+        document["cautions"] = cautions = _cautions(directory, found)
+        of_fit = [f"Caution: {line}." for line in cautions]
     if task == CONSORTIUM:
         lines = _of_consortium(found)
     else:
