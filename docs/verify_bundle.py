@@ -2203,7 +2203,8 @@ def check_stakes(configs):
     """Check the rosters of a federation's configurations, oldest first."""
     for config in configs:
         sizes, holders = roster_sizes(config), len(config["committee"])
-        need(min(sizes) >= 0 and max(sizes) <= 1 << 20, f"the sizes {sizes} are out of range")
+        most = 1 << (24 if config.get("rules", 0) >= 8 else 20)
+        need(min(sizes) >= 0 and max(sizes) <= most, f"the sizes {sizes} are out of range")
         same("min_updates of a fixed roster", config["min_updates"], sum(map(bool, sizes)))
         need(2 <= holders <= 13, f"the scheme sum has no committee of {holders}")
     for before, after in pairwise(config["roster"] for config in configs):
@@ -2230,7 +2231,7 @@ def member_blocks(quantities, size, largest, votes):
         elif one["kind"] == "pull":
             blocks += [(1, next(left) << 12)] * n
         else:
-            blocks.append((n, {"count": reach, "flag": r << 20}[one["kind"]]))
+            blocks.append((n, {"count": min(reach, (1 << 31) - 1), "flag": r << 20}[one["kind"]]))
     need(all(radius < 1 << 31 for _, radius in blocks), "a radius reaches 2^31")
     return blocks
 

@@ -1,4 +1,4 @@
-"""The largest input that forecasts accept, in Python and on the command line (docs/reference/tables.md)."""
+"""The largest tables and simulations, in Python and on the command line (docs/reference/limits.md)."""
 
 from __future__ import annotations
 
@@ -57,6 +57,15 @@ def require_few_members(members: int, *, grouped: bool, ledger: bool = False) ->
         remedy = "group them with member_col (--member-col), or into 20 with n_members=20 (--members 20)"
     require_at_most(what, members, MOST_MEMBERS, remedy)
     require_at_most(f"{what} on a ledger", members * ledger, MOST_FOUNDERS, remedy)
+
+
+def require_few_sites(member_col: str, sites: int, most: int) -> None:
+    """Raise InvalidValueError if only the ledger of a workspace cannot hold so many sites."""
+    if most < sites <= MOST_MEMBERS:
+        raise InvalidValueError(
+            f"{member_col!r} names {sites} members, and the ledger of a workspace is founded with at most "
+            f"{most}; leave out the workspace to simulate up to {MOST_MEMBERS:,}, or merge small sites"
+        )
 
 
 def some_of(names: Sequence[str]) -> str:

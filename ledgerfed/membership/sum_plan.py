@@ -93,7 +93,7 @@ def sum_configuration(
         aggregation=Aggregation(hostile=0),
         exchange=Exchange.SUM,
         privacy=SecureSum(min_cases=1) if hidden else None,
-        rules=rules_for(basis),
+        rules=rules_for(basis, stakes),
         task=task,
         roster=tuple(stakes),
     )

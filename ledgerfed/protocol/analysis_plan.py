@@ -30,9 +30,11 @@ MILLION: Final = 1_000_000
 LARGEST: Final = 10**36
 """No end of a range, in millionths, is further from zero."""
 MAX_ANALYSES: Final = 16
-MAX_TERMS: Final = 40
+MAX_TERMS: Final = 100
 MAX_GROUPS: Final = 8
-MAX_LEVELS: Final = 32
+MAX_LEVELS: Final = 128
+MAX_TERMS_7, MAX_LEVELS_7 = 40, 32
+"""The limits of rules 7."""
 TIME_BINS: Final = 64
 MAX_TIMES: Final = 64
 """So many asked times can join the default edges of curves."""

@@ -6,14 +6,14 @@ The hash is part of the genesis transcript, so nobody can change a rule without 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import pairwise
 from typing import Annotated, Any, ClassVar
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, read_plan
+from ledgerfed.protocol.analysis_plan import MAX_LEVELS_7, MAX_TERMS_7, AnalysisPlan, read_plan
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.descent import DEEPEST, FINEST_SCALE
@@ -50,6 +50,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import CONSORTIUM, STATISTICS, TaskId, implied_task
 from ledgerfed.protocol.totals import (
     MAX_SIZE,
+    MAX_SIZE_7,
     DeclaredSize,
     FixedPlan,
     Progress,
@@ -339,8 +340,11 @@ class FederationConfig(Document):
             )
         if isinstance(plan := self.plan, FixedPlan):
             plan.require_countable(max(stake.size for stake in self.roster))
-        if self.least_rules < rules_for(self.basis):
-            raise InvalidValueError(f"a plan with round_to names rules {RULES_8.version}")
+        if self.least_rules < rules_for(self.basis, self.roster):
+            raise InvalidValueError(
+                f"a plan with round_to, or with more than {MAX_TERMS_7} terms or {MAX_LEVELS_7} levels, or "
+                f"a size above {MAX_SIZE_7}, names rules {RULES_8.version}"
+            )
 
     def _require_descent(self) -> None:
         if self.exchange is not Exchange.NEWTON or self.rules is None:
@@ -614,10 +618,15 @@ def plan_in(basis: bytes) -> FixedPlan | AnalysisPlan:
     return FixedPlan.from_document(document) if is_fixed else read_plan(basis)
 
 
-def rules_for(basis: bytes) -> int:
+def rules_for(basis: bytes, roster: Sequence[DeclaredSize] = ()) -> int:
     """Return the first version of the rules that has a plan of the scheme `sum`; raises as `plan_in`."""
     plan = plan_in(basis)
-    return (RULES_7 if isinstance(plan, FixedPlan) or plan.has_flags else RULES_8).version
+    is_released = isinstance(plan, FixedPlan) or (
+        plan.has_flags
+        and all(len(one.levels) <= MAX_LEVELS_7 for one in plan.variables)
+        and all(len(one.terms) <= MAX_TERMS_7 for one in plan.regressions)
+    )
+    return (RULES_7 if is_released and all(one.size <= MAX_SIZE_7 for one in roster) else RULES_8).version
 
 
 def require_known_protocol(document: Mapping[str, Any], source: object) -> None:

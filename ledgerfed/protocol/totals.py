@@ -28,7 +28,8 @@ FLAG: Final = "flag"
 REAL: Final = "real"
 PULL: Final = "pull"
 KINDS: Final = (COUNT, FLAG, REAL, PULL)
-MAX_SIZE: Final = 1 << 20
+MAX_SIZE, MAX_SIZE_7 = 1 << 24, 1 << 20
+"""The largest size of a member, and that under rules 7."""
 MAX_THRESHOLD: Final = 1 << 10
 """The largest threshold of a flag: the least weight of a member that meets it alone."""
 MAX_NUMBERS: Final = 1 << 14

@@ -1,7 +1,7 @@
 """How quantities become bounded integers, and their totals numbers again.
 
 A member has size m, the largest size is M, and r = isqrt(the quantity's size) + 1. Rules, by kind:
-- count: the counts, with norm at most bound * m;
+- count: the counts, with norm at most bound * m, and below 2^31;
 - flag: numbers of at most MAX_WEIGHT each (`training.answers`), so with norm at most MAX_WEIGHT * r. A flag
   is raised if its total reaches the threshold, and always if that is 0;
 - real: x = round(v * 2^s) with s = `scale_of`, in two limbs, since a radius ends at 2^31: first every
@@ -28,6 +28,7 @@ LIMB_BITS: Final = 23
 PULL_BITS: Final = 12
 MAX_WEIGHT: Final = 1 << 20
 MAX_VOTE: Final = 1 << 18
+MAX_RADIUS: Final = (1 << 31) - 1
 
 
 def scale_of(quantity: Quantity, largest: int) -> int:
@@ -63,7 +64,7 @@ def blocks_of(
 def _blocks(quantity: Quantity, size: int, largest: int, votes: Iterator[int]) -> tuple[Block, ...]:
     count, root = quantity.size, isqrt(quantity.size) + 1
     if quantity.kind == COUNT:
-        return (Block(count, quantity.bound * size),)
+        return (Block(count, min(quantity.bound * size, MAX_RADIUS)),)
     if quantity.kind == FLAG:
         return (Block(count, MAX_WEIGHT * root),)
     if quantity.kind == PULL:

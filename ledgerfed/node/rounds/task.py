@@ -104,12 +104,14 @@ TaskMaker = Callable[["NodeContext"], NodeTask]
 class OwnRows:
     """The rows with this `digest`, from which a member answers all sums of a fixed roster.
 
-    The member may agree to a restart without it, and state that its rows `are_as_before`.
+    The member may agree to a restart without it, and state that its rows `are_as_before`. An earlier release
+    may have written its own digest of the same rows to the journal, the `released_digest`.
     """
 
     digest: bytes
     allows_restart: bool = False
     are_as_before: bool = False
+    released_digest: Callable[[], bytes] = bytes
 
 
 class Schedule(Protocol):

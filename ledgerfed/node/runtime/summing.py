@@ -95,6 +95,7 @@ class SummingTask(Task):
                 digest=answers.digest,
                 allows_restart=options.get(ALLOW_RESTART, False),
                 are_as_before=options.get(SAME_ROWS, False),
+                released_digest=getattr(answers, "released_digest", bytes),
             )
             return Summands(task=AnsweringTask(answers, node.signing.lasting_secret("flags")), rows=rows)
 

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import cache, cached_property
 from itertools import islice
 from typing import Any
 
@@ -40,10 +41,16 @@ class SiteAnswers:
 
     def __init__(self, plan: AnalysisPlan, rows: Rows, secret: bytes) -> None:
         require_derivable(plan)
-        self.secret, self.digest = secret, rows.digest
+        self.secret = secret
+        self.released_digest = cache(rows.released_digest)
         self._plan, self._rows = plan, rows
         self._cases: dict[int, Cases] = {}
         self._models: dict[int, tuple[object, SiteModel]] = {}
+
+    @cached_property
+    def digest(self) -> bytes:
+        """The checksum of the rows."""
+        return self._rows.digest
 
     def answer(self, ask: Ask, progress: Progress | None = None, /) -> Sums:
         """Return the sums for each quantity of an ask; InvalidValueError: its analysis has no such step."""

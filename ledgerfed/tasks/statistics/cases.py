@@ -45,7 +45,7 @@ class Cases:
     def plain(cls, design: Design) -> Cases:
         """Return the cases of a model without methods."""
         n = len(design.z)
-        return cls(design, np.ones(n), np.zeros(n), np.full(n, -1.0), np.zeros(n, np.intp))
+        return cls(design, np.ones(n), np.zeros(n), np.broadcast_to(-1.0, n), np.zeros(n, np.intp))
 
     def __len__(self) -> int:
         return len(self.weights)

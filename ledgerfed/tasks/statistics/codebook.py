@@ -109,6 +109,12 @@ def column_of(series: nw.Series[Any]) -> Column:
             f"the column {series.name!r} holds {series.dtype}; give numbers or text, such as the days since "
             "entry"
         )
+    if series.implementation.is_pandas() and (numbers := series.to_numpy()).dtype.kind in "iuf":
+        is_plain = series.dtype.is_numeric() and isinstance(series.to_native().dtype, np.dtype)
+        if is_plain and (different := np.unique(numbers[~np.isnan(numbers)])).size:
+            return Column(
+                series.name, numbers.astype(np.float64, copy=False), _in_order(series, different.tolist())
+            )
     codes, found = distinct(series)
     own = [None if is_missing(value) else value for value in found]
     values = _in_order(series, [value for value in own if value is not None])

@@ -98,12 +98,14 @@ def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
 def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
     """Return a model's design on those of a site's rows that are complete."""
     complete = _Complete(rows.complete(model.uses), codebook)
-    z = np.column_stack([scaled(complete.column(column), column.term) for column in model.columns])
     y = complete.column(model.response)
+    z = np.empty((len(y), len(model.columns)), order="F")
+    for at, column in enumerate(model.columns):
+        z[:, at] = scaled(complete.column(column), column.term)
     return Design(
         z=z,
         y=scaled(y, model.response.term) if model.family == GAUSSIAN else y,
-        outcome=complete.column(model.outcome),
+        outcome=y if model.outcome == model.response else complete.column(model.outcome),
         guarded=tuple(map(complete.count, (*model.guards, *model.cross_table))),
         left_out=len(rows) - len(z),
     )

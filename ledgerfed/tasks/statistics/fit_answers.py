@@ -18,7 +18,7 @@ from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED
 from ledgerfed.protocol.totals import Quantity
 from ledgerfed.tasks.statistics.cases import Cases
 from ledgerfed.tasks.statistics.counts import Sums, triangle
-from ledgerfed.tasks.statistics.likelihoods import LinearPredictor, is_idle
+from ledgerfed.tasks.statistics.likelihoods import LinearPredictor, is_idle, products
 from ledgerfed.tasks.statistics.random_intercepts import marginal
 from ledgerfed.tasks.statistics.site_model import SiteModel
 
@@ -59,10 +59,10 @@ def _outcome(model: SiteModel) -> Floats:
 
 def _products(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     del numbers, asked
-    both, weights = np.column_stack([model.cases.design.z, _outcome(model)]), model.cases.weights
-    if not model.fit.has_intercept and len(both):
-        both = both - weights @ both / weights.sum()
-    return [triangle((both.T * weights) @ both)]
+    both, weights, centre = (model.cases.design.z, _outcome(model)[:, None]), model.cases.weights, None
+    if not model.fit.has_intercept and len(weights):
+        centre = np.concatenate([weights @ one for one in both]) / weights.sum()
+    return [triangle(products(both, weights, centre))]
 
 
 def _start(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
@@ -75,7 +75,7 @@ def _start(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
         mean = variance = y + numbers[0]
         predictor = np.log(np.where(mean > 0, mean, 1))
     working = variance * (predictor - model.cases.offset) + y - mean
-    return [(z.T @ (weights * working)).tolist(), triangle((z.T * (weights * variance)) @ z)]
+    return [(z.T @ (weights * working)).tolist(), triangle(products([z], weights * variance))]
 
 
 def _hazard(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:

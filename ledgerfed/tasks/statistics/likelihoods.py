@@ -6,6 +6,7 @@ since another member's false totals can move Î¸ far from any fit. They cost O(nÂ
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final, Protocol
 
@@ -16,6 +17,9 @@ from ledgerfed.protocol.analysis_plan import BINOMIAL, GAUSSIAN
 from ledgerfed.tasks.statistics.cases import Cases
 
 LARGEST_EXPONENT: Final = 100.0
+_LARGEST_FINITE: Final = 700.0
+_AT_ONCE: Final = 1 << 12
+"""So many rows of a design are copied at a time."""
 
 
 class Derivatives(Protocol):
@@ -33,26 +37,51 @@ class Derivatives(Protocol):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class LinearPredictor:
-    """The derivatives of rows with `weights`, `residuals` and `variances`; `held` means were limited."""
+    """The derivatives of rows with `weights`, `residuals` and `variances`; `held` means were limited.
+
+    The design is `z` less its `centre`.
+    """
 
     z: Floats
     weights: Floats
     residuals: Floats
     variances: Floats
     held: int = 0
+    centre: Floats | None = None
 
     def gradient(self) -> Floats:
-        return self.z.T @ (self.weights * self.residuals)
+        pulls = self.weights * self.residuals
+        if self.centre is None:
+            return self.z.T @ pulls
+        parts = (pulls[rows] @ (self.z[rows] - self.centre) for rows in _in_parts(len(pulls)))
+        return sum(parts, np.zeros(self.z.shape[1]))
 
     def information(self) -> Floats:
-        return (self.z.T * (self.weights * self.variances)) @ self.z
+        return products([self.z], self.weights * self.variances, self.centre)
 
     def scores(self) -> Floats:
-        return self.z * (self.weights * self.residuals)[:, None]
+        z = self.z if self.centre is None else self.z - self.centre
+        return z * (self.weights * self.residuals)[:, None]
 
     def pearson(self) -> float:
         """Return Pearson's chi-square."""
         return float(self.weights @ (self.residuals**2 / np.maximum(self.variances, 1e-100)))
+
+
+def products(columns: Sequence[Floats], weights: Floats, centre: Floats | None = None) -> Floats:
+    """Return the weighted sums of products of these matrices' columns, [n, k] each, less their `centre`."""
+    found = np.zeros((sum(one.shape[1] for one in columns),) * 2)
+    for rows in _in_parts(len(weights)):
+        part = np.concatenate([one[rows].T for one in columns])
+        if centre is not None:
+            part -= centre[:, None]
+        part *= np.sqrt(weights[rows])
+        found += part @ part.T
+    return found
+
+
+def _in_parts(rows: int) -> Iterator[slice]:
+    return (slice(start, start + _AT_ONCE) for start in range(0, rows, _AT_ONCE))
 
 
 def mean_and_variance(family: str, predictor: Floats) -> tuple[Floats, Floats]:
@@ -60,7 +89,7 @@ def mean_and_variance(family: str, predictor: Floats) -> tuple[Floats, Floats]:
     if family == GAUSSIAN:
         return predictor, np.ones_like(predictor)
     if family == BINOMIAL:
-        mean = np.exp(-np.logaddexp(0.0, -predictor))
+        mean = 1 / (1 + np.exp(np.minimum(-predictor, _LARGEST_FINITE)))
         return mean, mean * (1 - mean)
     mean = np.exp(np.minimum(predictor, LARGEST_EXPONENT))
     return mean, mean
@@ -85,8 +114,8 @@ def own_intercept(family: str, cases: Cases, z: Floats, theta: Floats) -> Linear
     predictor = z @ theta + cases.offset
     mean, variance = mean_and_variance(family, predictor + intercept_of(family, y, weights, predictor))
     working = weights * variance
-    centred = z - working @ z / working.sum() if working.sum() > 1e-200 else z - z.mean(axis=0)
-    return LinearPredictor(centred, weights, y - mean, variance)
+    centre = working @ z / working.sum() if working.sum() > 1e-200 else z.mean(axis=0)
+    return LinearPredictor(z, weights, y - mean, variance, centre=centre)
 
 
 def is_idle(family: str, y: Floats) -> bool:

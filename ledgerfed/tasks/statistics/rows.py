@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -33,6 +33,10 @@ from ledgerfed.tasks.statistics.variables import Codebook
 
 if TYPE_CHECKING:
     import pandas as pd
+
+_CHUNK: Final = 1 << 14
+_MIXING: Final = ((32, np.uint64(0xBF58476D1CE4E5B9)), (29, np.uint64(0x94D049BB133111EB)))
+"""Shifts and SplitMix64's odd factors. Each step is one to one, so any changed cell changes its row's sum."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -56,11 +60,39 @@ class Rows:
 
     @property
     def digest(self) -> bytes:
-        """The SHA-256 of names and values; the order of rows and columns does not matter, as in a sum."""
+        """The SHA-256 of the names and of the rows' sorted checksums of 64 bits.
+
+        The order of rows and columns does not matter, as in a sum. It shows an accidental change of the
+        member's own rows, and is never sent.
+        """
+        names, sums = sorted(self.values), np.zeros(len(self), "<u8")
+        for start in range(0, len(self), _CHUNK):
+            part = sums[start : start + _CHUNK]
+            for name in names:
+                cells = np.fmin(self.values[name][start : start + _CHUNK], np.inf) + 0.0  # one NaN, one zero
+                part ^= cells.view(np.uint64)
+                for shift, factor in _MIXING:
+                    part ^= part >> shift
+                    part *= factor
+        sums.sort()
+        return hashlib.sha256(json.dumps(names).encode() + sums.tobytes()).digest()
+
+    def released_digest(self) -> bytes:
+        """Return the digest that 2e47c226 wrote to the journal; it takes far longer."""
         names = sorted(self.values)
         table = np.array([self.values[name] for name in names], dtype="<f8")
         table[np.isnan(table)] = np.inf  # a NaN has many bit patterns, and no value is infinite
         return hashlib.sha256(json.dumps(names).encode() + table[:, np.lexsort(table)].tobytes()).digest()
+
+    def dealt(self, positions: Mapping[str, NDArray[np.integer[Any]]]) -> dict[str, Rows]:
+        """Return each site's rows, and keep none here: a large table then is in memory once."""
+        left = cast("dict[str, Floats]", self.values)
+        sites: dict[str, dict[str, Floats]] = {site: {} for site in positions}
+        for name in [*left]:
+            values = left.pop(name)
+            for site, own in positions.items():
+                sites[site][name] = values[own]
+        return {site: Rows(own) for site, own in sites.items()}
 
     def without(self, withdrawn: Withdrawn) -> Rows:
         """Return the rows of those who are not withdrawn, with a note on the others."""
@@ -73,8 +105,10 @@ class Rows:
     def complete(self, names: Iterable[str]) -> dict[str, Floats]:
         """Return these columns in the rows that have a value in all of them."""
         columns = {name: self.values[name] for name in names}
-        known = ~np.isnan([*columns.values()]).any(axis=0)
-        return {name: values[known] for name, values in columns.items()}
+        missing = np.zeros(len(self), np.bool_)
+        for values in columns.values():
+            missing |= np.isnan(values)
+        return {name: values[~missing] for name, values in columns.items()} if missing.any() else columns
 
     def save(self, path: Path, secret: bytes) -> None:
         """Write the rows and the secret of their flags in one step, to a file that only its owner reads."""

@@ -23,6 +23,7 @@ from ledgerfed.data.series.arrays import Integers
 from ledgerfed.data.tables.keys import distinct
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.files import write_whole
+from ledgerfed.limits import require_few_sites
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.membership.sum_plan import sum_configuration
 from ledgerfed.node.runtime.summing import usual_size
@@ -308,7 +309,7 @@ class Study(Controls):
 
     def _result(self, pooled: PooledPlan, workspace: Path | None, said: Sequence[str]) -> StatisticsResult:
         plan, rows = pooled.plan, pooled.rows
-        sites = {name: rows[own] for name, own in self._members.items()}
+        sites = rows.dealt(self._members)
         secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
         answers = {name: SiteAnswers(plan, own, secrets[name]) for name, own in sites.items()}
         run = self._run_of(plan, sites, answers)
@@ -384,6 +385,7 @@ def _members_of(column: nw.Series[Any], most: int) -> dict[str, Integers]:
             "fill it in, or drop these rows"
         )
     names, of_code = np.unique(np.array([*map(str, values)], str), return_inverse=True)
+    require_few_sites(column.name, len(names), most)
     if not FEWEST_MEMBERS <= len(names) <= most:
         raise InvalidValueError(
             f"{column.name!r} names {len(names)} member{'s' * (len(names) != 1)}, and a federation is "

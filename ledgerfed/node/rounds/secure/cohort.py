@@ -78,13 +78,13 @@ class Cohort:
             return NOT_AGREED
         kept = self._signing.recalled(ROWS, b"", _ONCE)
         if kept is not None:
-            return None if kept == rows.digest else OTHER_ROWS
+            return None if kept == rows.digest or kept == rows.released_digest() else OTHER_ROWS
         has_answered = bool(view.certified or view.given_up)
         return IN_DOUBT if has_answered and not rows.are_as_before else None
 
     def bind_rows(self) -> None:
         """Write the digest to the journal; called before an answer is made, when there is no `refusal`."""
-        if self._rows is not None:
+        if self._rows is not None and self._signing.recalled(ROWS, b"", _ONCE) is None:
             self._signing.record(ROWS, b"", self._rows.digest, _ONCE)
 
     def bind_roster(self) -> bool:

@@ -18,6 +18,7 @@ from ledgerfed.data.modalities.outcomes import Outcomes, latest_cases, read_case
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.data.modalities.source import open_source
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.limits import require_few_sites
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.node.simulation.notes import warn
 from ledgerfed.node.simulation.progress import progress_bar
@@ -199,6 +200,7 @@ def members_of(outcomes: Outcomes, member_col: str, *, on_ledger: bool = True) -
         )
     names = [] if outcomes.members is None else [*dict.fromkeys(outcomes.members)]
     most = MOST_FOUNDERS if on_ledger else MOST_MEMBERS
+    require_few_sites(member_col, len(names), most)
     if not FEWEST_MEMBERS <= len(names) <= most:
         raise InvalidValueError(
             f"{outcomes.origin}: {member_col!r} names {counted(len(names), 'member')}, and a federation is "
