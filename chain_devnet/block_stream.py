@@ -2,6 +2,7 @@
 
 Rules:
 - a line is a block as `eth_getBlockByNumber` tells it, and its bytes under `raw`. It is encoded once for all;
+- blocks are nearly alike, so a reader that accepts gzip gets them in a tenth of the bytes;
 - an empty line comes after BEAT_SECONDS without a block, so a reader can tell a quiet chain from a lost one;
 - of many blocks that come at once, only the newest MOST_AT_ONCE are told;
 - the stream of a reader that falls MOST_WAITING messages behind ends.
@@ -13,8 +14,9 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import AsyncIterator, Iterable
-from contextlib import suppress
+import zlib
+from collections.abc import AsyncGenerator, AsyncIterator, Iterable
+from contextlib import aclosing, suppress
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -28,6 +30,7 @@ BEAT_SECONDS = 0.75
 MOST_AT_ONCE = 16
 MOST_WAITING = 64
 MOST_READERS = 1024
+_LINES = "application/x-ndjson"
 _Reader = asyncio.Queue[bytes | None]
 
 
@@ -40,13 +43,22 @@ class BlockStream:
         self._told = chain.head
         chain.watches.wake(self._tell)
 
-    async def serve(self, _request: Request) -> Response:
+    async def serve(self, request: Request) -> Response:
         """Answer with the stream (a Starlette endpoint)."""
         if len(self._readers) >= MOST_READERS:
             return Response(status_code=503)
-        return StreamingResponse(self._lines(), media_type="application/x-ndjson")
+        if "gzip" not in request.headers.get("accept-encoding", ""):
+            return StreamingResponse(self._lines(), media_type=_LINES)
+        return StreamingResponse(self._packed(), media_type=_LINES, headers={"Content-Encoding": "gzip"})
 
-    async def _lines(self) -> AsyncIterator[bytes]:
+    async def _packed(self) -> AsyncIterator[bytes]:
+        packer = zlib.compressobj(wbits=16 + 13, memLevel=4)
+        async with aclosing(self._lines()) as told:
+            async for lines in told:
+                yield packer.compress(lines) + packer.flush(zlib.Z_SYNC_FLUSH)
+        yield packer.flush()
+
+    async def _lines(self) -> AsyncGenerator[bytes, None]:
         reader = _Reader()
         try:
             lines = await run_in_threadpool(self._join, reader, asyncio.get_running_loop())

@@ -8,6 +8,7 @@ stream of new blocks (`block_stream`).
 
 from __future__ import annotations
 
+import gzip
 import json
 from ipaddress import ip_address
 
@@ -34,6 +35,7 @@ from chain_devnet.rpc.dispatch import (
 from chain_devnet.websocket import SEND_SECONDS, Conversations
 
 MAX_BODY_BYTES = 16 * 1024 * 1024
+_SHORT = 512
 _PASSED_ON = frozenset({"origin", "forwarded", "x-forwarded-for", "via"})
 """What browsers and proxies add to a request."""
 
@@ -63,6 +65,9 @@ def build_app(
         reply = await run_in_threadpool(answer, chain, body, NO_SESSION, methods)
         if reply is None:
             return Response(status_code=204)
+        if guarded and len(reply) > _SHORT and "gzip" in request.headers.get("accept-encoding", ""):
+            packed = await run_in_threadpool(gzip.compress, reply, 1)
+            return Response(packed, media_type="application/json", headers={"Content-Encoding": "gzip"})
         return Response(reply, media_type="application/json")
 
     if guarded:

@@ -131,6 +131,10 @@ class InProcessTransport:
         """Send to every other subscriber of a topic; InvalidValueError: the data is too large."""
         self._deliver(Message(topic, sender, data))
 
+    def send(self, topic: str, sender: int, _receiver: int, data: bytes) -> None:
+        """Send a message that one peer needs; others may get it too. Nodes of 2e47c226 do not take it."""
+        self.publish(topic, sender, data)
+
     def _deliver(self, message: Message) -> None:
         for peer in self._listeners(message.topic, message.sender):
             self._inboxes[peer].put(message)

@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Final, Protocol
 
+from ledgerfed.transport.envelope import EVERYONE
 from ledgerfed.transport.in_process import MAX_MESSAGE_BYTES, MAX_WAITING, Newest
 
 OWN: Final = ""
@@ -80,18 +81,19 @@ class SendQueue:
     """The messages that wait to be published; safe to use from several threads."""
 
     def __init__(self) -> None:
-        self._lanes: defaultdict[str, Newest[tuple[str, bytes]]] = defaultdict(Newest)
+        self._lanes: defaultdict[str, Newest[tuple[str, bytes, int]]] = defaultdict(Newest)
         self._changed = threading.Condition()
         self._is_closed = False
 
-    def put(self, topic: str, data: bytes) -> None:
+    def put(self, topic: str, data: bytes, receiver: int = EVERYONE) -> None:
         """Queue a message; if its lane is full, the oldest of that lane is dropped."""
         with self._changed:
-            self._lanes[lane_of(topic)].keep(len(data), (topic, data), MAX_WAITING, 2 * MAX_SEALED_BYTES)
+            message = topic, data, receiver
+            self._lanes[lane_of(topic)].keep(len(data), message, MAX_WAITING, 2 * MAX_SEALED_BYTES)
             self._changed.notify()
 
-    def take(self) -> tuple[str, bytes] | None:
-        """Wait for the next topic and data, from the lane whose turn it is; None once the queue is closed."""
+    def take(self) -> tuple[str, bytes, int] | None:
+        """Wait for the next topic, data and receiver, of the lane whose turn it is; None once closed."""
         with self._changed:
             self._changed.wait_for(lambda: self._lanes or self._is_closed)
             if self._is_closed:

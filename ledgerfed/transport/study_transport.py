@@ -3,8 +3,8 @@
 Rules:
 - a study has no session and sends no hellos. Members are matched with the consortium's by address, so whoever
   leaves the consortium is cut off from every study at once;
-- messages, requests, answers and their topics are encrypted for the present members only (`study_cipher`).
-  The others see the study's contract, sender, readers, size and time;
+- messages, requests, answers and their topics are encrypted for the present members only (`study_cipher`,
+  `sender_keys`). The others see the study's contract, sender, readers, size and time;
 - whoever is no present member is not heard, and gets no answer;
 - a study never gains a member. So a chain endpoint that makes up an epoch cannot make its owner a reader;
 - each study has its own inbox, queue and places for requests (`lanes`).
@@ -29,7 +29,8 @@ from ledgerfed.transport.lanes import study_lane
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.peer import Peer
 from ledgerfed.transport.peer_tracker import PeerStatus
-from ledgerfed.transport.study_cipher import KEY_PASS_BYTES, seal
+from ledgerfed.transport.sender_keys import KEY_SECONDS, SENDER_KEY, OthersKeys, OwnKey
+from ledgerfed.transport.study_cipher import KEY_PASS_BYTES, named_key, seal
 from ledgerfed.transport.study_keys import StudyKeys
 
 _MESSAGE, _REQUEST, _ANSWER = b"message", b"request", b"answer"
@@ -62,6 +63,8 @@ class StudyTransport(NodeTransport):
         self._lane = study_lane(federation.contract)
         self._peers = tuple(peers)
         self._places = _places(peers, {*entitled} - {keys.own.address, VACANT})
+        self._own_key = OwnKey()
+        self._others_keys = OthersKeys(self._fetch_key, f"keys in {self._lane}")
         self._links.open_lane(self._lane, self)
 
     def __enter__(self) -> Self:
@@ -73,6 +76,7 @@ class StudyTransport(NodeTransport):
     def close(self) -> None:
         """Hear and answer no more; the consortium's links stay."""
         self._links.close_lane(self._lane)
+        self._others_keys.close()
 
     # --- who is there ---------------------------------------------------------------------------------
 
@@ -116,8 +120,15 @@ class StudyTransport(NodeTransport):
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
         """Queue a message to every member; InvalidValueError: the data is too large."""
-        sealed = self._seal(_MESSAGE, self._present(), _framed(Message(topic, sender, data)))
+        sealed = self._seal(_MESSAGE, None, _framed(Message(topic, sender, data)))
         self._links.publish(self._lane, self._links.index, sealed)
+
+    def send(self, topic: str, sender: int, receiver: int, data: bytes) -> None:
+        """Queue a message to one member, if it still is one; otherwise as `publish`."""
+        address = self._address_of(receiver)
+        if (seat := self._present().get(address)) is not None:
+            sealed = self._seal(_MESSAGE, address, _framed(Message(topic, sender, data)))
+            self._links.send(self._lane, self._links.index, seat, sealed)
 
     def request(self, peer: int, protocol: str, data: bytes, _sender: int) -> bytes:
         """Ask one member and return its answer; WaitTimeoutError: there is none."""
@@ -129,7 +140,7 @@ class StudyTransport(NodeTransport):
 
     def request_all(self, protocol: str, data: bytes, _sender: int) -> Iterator[tuple[int, bytes]]:
         """Ask all other members at once; yield (peer, answer) as answers arrive, without empty ones."""
-        question = self._question(self._present(), protocol, data)
+        question = self._question(None, protocol, data)
         for seat, sealed in self._links.request_all(self._lane, question, self._links.index):
             author = self._links.peers[seat].address
             with suppress(VerificationError):  # a faulty member's, or a stranger's
@@ -138,19 +149,25 @@ class StudyTransport(NodeTransport):
     def _ask(
         self, peer: int, protocol: str, data: bytes, ask: Callable[[int, str, bytes, int], bytes]
     ) -> bytes:
-        address = self._peers[peer].address if peer < len(self._peers) else VACANT
+        address = self._address_of(peer)
         seat = self._present().get(address)
         if seat is None:
             raise WaitTimeoutError(f"peer {peer} is no member of the study any more; ask another")
-        question = self._question([address], protocol, data)
+        question = self._question(address, protocol, data)
         try:
             return self._open(_ANSWER, address, ask(seat, self._lane, question, self._links.index))
         except (WaitTimeoutError, VerificationError) as error:
             raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another") from error
 
-    def _question(self, readers: Collection[bytes], protocol: str, data: bytes) -> bytes:
+    def _address_of(self, peer: int) -> bytes:
+        return self._peers[peer].address if peer < len(self._peers) else VACANT
+
+    def _fetch_key(self, author: bytes) -> bytes:
+        return self.request_bulk(self._place_of(author), SENDER_KEY, b"", self._index, KEY_SECONDS)
+
+    def _question(self, reader: bytes | None, protocol: str, data: bytes) -> bytes:
         framed = _framed(Message(protocol, self._index, data))
-        return self._keys.own.vouched + self._seal(_REQUEST, readers, framed)
+        return self._keys.own.vouched + self._seal(_REQUEST, reader, framed)
 
     def _present(self) -> dict[bytes, int]:
         """Return the consortium's indices of the other members of both study and consortium, by address."""
@@ -162,17 +179,27 @@ class StudyTransport(NodeTransport):
         return author in self._places
 
     def deliver(self, author: bytes, data: bytes) -> None:
-        with suppress(LedgerFedError):  # a faulty member's, or sent before this node's key was known
+        if not self._has_delivered(author, data) and (name := named_key(data)) is not None:
+            self._others_keys.hold(author, name, len(data), partial(self._has_delivered, author, data))
+
+    def _has_delivered(self, author: bytes, data: bytes) -> bool:
+        try:
             self._deliver(self._read(_MESSAGE, author, data))
+        except LedgerFedError:  # a faulty member's, or under a key that is not known here
+            return False
+        return True
 
     def answer(self, author: bytes, data: bytes, *, is_to_all: bool) -> bytes | None:
         self._keys.learn(author, data[:KEY_PASS_BYTES])
         asked = self._read(_REQUEST, author, data[KEY_PASS_BYTES:])
-        answer = super().request(self._index, asked.topic, asked.data, asked.sender)
+        if asked.topic == SENDER_KEY:
+            answer = self._own_key.give(author, self._present)
+        else:
+            answer = super().request(self._index, asked.topic, asked.data, asked.sender)
         is_still_member = author in self._present()
         if not is_still_member or (is_to_all and not answer):
             return None
-        return self._seal(_ANSWER, [author], answer)
+        return self._seal(_ANSWER, author, answer)
 
     def _read(self, kind: bytes, author: bytes, sealed: bytes) -> Message:
         sender = self._place_of(author)
@@ -188,11 +215,14 @@ class StudyTransport(NodeTransport):
 
     # --- encryption -----------------------------------------------------------------------------------
 
-    def _seal(self, kind: bytes, readers: Collection[bytes], content: bytes) -> bytes:
-        return seal(self._keys.of(readers), self._context(kind, self._keys.own.address), content)
+    def _seal(self, kind: bytes, reader: bytes | None, content: bytes) -> bytes:
+        """Return the content encrypted for one reader, or for all present members."""
+        key, readers = self._own_key.for_readers(self._present) if reader is None else (None, {reader})
+        return seal(self._keys.of(readers), self._context(kind, self._keys.own.address), content, key)
 
     def _open(self, kind: bytes, author: bytes, sealed: bytes) -> bytes:
-        return self._keys.own.open(self._context(kind, author), sealed)
+        key = None if (name := named_key(sealed)) is None else self._others_keys.get(author, name)
+        return self._keys.own.open(self._context(kind, author), sealed, key)
 
     def _context(self, kind: bytes, author: bytes) -> bytes:
         return _CONTEXT + self._federation.words() + author + kind

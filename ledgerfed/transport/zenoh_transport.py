@@ -181,12 +181,16 @@ class ZenohTransport(NodeTransport):
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
         """Queue a message to every member and return at once; InvalidValueError: the data is too large."""
+        self.send(topic, sender, EVERYONE, data)
+
+    def send(self, topic: str, sender: int, receiver: int, data: bytes) -> None:
+        """Queue a message to one member, or to EVERYONE; otherwise as `publish`."""
         del sender  # it is this node
         if len(data) > (largest := largest_on(topic)):
             raise InvalidValueError(
                 f"a message has at most {largest} bytes, got {len(data)}; publish its hash"
             )
-        self._outbox.put(topic, data)
+        self._outbox.put(topic, data, receiver)
 
     def request(self, peer: int, protocol: str, data: bytes, _sender: int) -> bytes:
         """Ask one peer and return its answer; WaitTimeoutError: there is none, now or a moment ago."""
@@ -225,8 +229,12 @@ class ZenohTransport(NodeTransport):
         return write_credentials(envelope, self._signer.sign_digest(digest)), digest
 
     def _send(self) -> None:
-        for topic, data in iter(self._outbox.take, None):
-            self._wire.put(data, self._seal(Kind.GOSSIP, topic, EVERYONE, data)[0])
+        for topic, data, receiver in iter(self._outbox.take, None):
+            credentials, _ = self._seal(Kind.GOSSIP, topic, receiver, data)
+            if receiver == EVERYONE:
+                self._wire.put(data, credentials)
+            else:  # zenoh addresses one node only with a query, which stays without an answer
+                self._wire.get(receiver, data, credentials, REQUEST_SECONDS)
 
     def _ask(self, receiver: int, protocol: str, data: bytes) -> Iterator[tuple[int, bytes]]:
         """Yield (peer, answer) as answers arrive, until all have come or the time-out is over."""
@@ -274,9 +282,10 @@ class ZenohTransport(NodeTransport):
         """Do what a message is for. zenoh ends a request without an answer when nobody refers to it."""
         if lane_of(envelope.topic) != OWN:
             self._take_on_lane(heard, envelope, data, key)
+        elif envelope.kind is Kind.GOSSIP:
+            self._deliver(Message(envelope.topic, envelope.sender, data, key))
         elif isinstance(heard, zenoh.Sample):
-            if envelope.kind is Kind.GOSSIP:
-                self._deliver(Message(envelope.topic, envelope.sender, data, key))
+            return
         elif envelope.kind is Kind.HELLO:
             self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
         elif envelope.kind is Kind.REQUEST:
@@ -296,10 +305,9 @@ class ZenohTransport(NodeTransport):
                 if found is not None:
                     self._reply(query, envelope, found)
 
-        if isinstance(heard, zenoh.Sample):
-            if envelope.kind is Kind.GOSSIP:
-                end.deliver(key, data)
-        elif envelope.kind is Kind.REQUEST:
+        if envelope.kind is Kind.GOSSIP:
+            end.deliver(key, data)
+        elif envelope.kind is Kind.REQUEST and not isinstance(heard, zenoh.Sample):
             answerers.submit(envelope.sender, partial(answer, heard))
 
     def _answer(self, query: zenoh.Query, envelope: Envelope, data: bytes) -> None:

@@ -13,7 +13,7 @@ from support.harness.waiting import PATIENCE, until
 from support.transport.recorded_link import RecordedLink
 from transport.test_zenoh_transport import KEYS, Town, heard, patient_members  # noqa: F401  a fixture
 
-from ledgerfed.errors import ConflictError, InvalidValueError, WaitTimeoutError
+from ledgerfed.errors import ConflictError, InvalidValueError, VerificationError, WaitTimeoutError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.transport import MAX_MESSAGE_BYTES, Message, Peer
@@ -119,7 +119,7 @@ def test_a_stranger_that_poses_as_a_member_is_not_heard_and_gets_no_answer(conso
 @pytest.mark.threat("E3")
 def test_a_ciphertext_counts_neither_for_another_sender_nor_in_another_study(consortium) -> None:
     (first, second, third), (_, elsewhere) = consortium.study(1, 2, 3), consortium.study(1, 2)
-    sealed = first._seal(b"message", [KEYS[2].address], b"leaves".ljust(64, b"\0") + b"a leaf")
+    sealed = first._seal(b"message", KEYS[2].address, b"leaves".ljust(64, b"\0") + b"a leaf")
     second.deliver(KEYS[3].address, sealed)
     elsewhere.deliver(KEYS[1].address, sealed)
     assert second.receive("leaves", 1) == elsewhere.receive("leaves", 1) == third.receive("leaves", 2) == []
@@ -151,6 +151,64 @@ def test_a_removed_member_reads_nothing_that_is_sent_afterwards(consortium, wher
 
 
 @pytest.mark.ci
+@pytest.fixture
+def quick_keys(monkeypatch):
+    monkeypatch.setattr("ledgerfed.transport.sender_keys.KEY_SECONDS", 0.3)
+
+
+def _with_keys_fetched(first, *others) -> None:
+    first.publish("leaves", 0, b"names the key")
+    for end in others:
+        heard(end, 1)
+    until(lambda: not first._own_key.for_readers(first._present)[1], "the readers' requests for the key")
+
+
+def test_a_message_names_no_reader_that_has_the_senders_key(consortium, quick_keys) -> None:
+    first, *others = consortium.study(1, 2, 3, 0)
+    before = len(first._seal(b"message", None, b""))
+    _with_keys_fetched(first, *others)
+    assert (before, len(first._seal(b"message", None, b""))) == (418, 118)
+    first.publish("leaves", 0, b"a leaf")
+    assert [heard(end, 1) for end in others] == [[Message("leaves", 0, b"a leaf")]] * 3
+    assert sorted(peer for peer, _ in first.request_all("blob", b"", 0)) == [1, 2, 3]
+
+
+def test_a_reader_that_has_lost_the_senders_key_fetches_it_and_loses_no_message(
+    consortium, quick_keys
+) -> None:
+    first, second = consortium.study(1, 2)
+    _with_keys_fetched(first, second)
+    second.close()
+    again = consortium.seat(first._federation, [1, 2], 2)
+    for data in (b"one", b"two"):
+        first.publish("leaves", 0, data)
+    assert {message.data for message in heard(again, 2)} == {b"one", b"two"}
+
+
+@pytest.mark.threat("E4")
+def test_the_key_that_a_removed_member_has_opens_nothing_new(consortium, quick_keys) -> None:
+    first, second, leaver = consortium.study(1, 2, 0)
+    _with_keys_fetched(first, second, leaver)
+    old, _ = first._own_key.for_readers(first._present)
+    first.set_members([*first.peers[:2], Peer(VACANT)])
+    sealed, context = first._seal(b"message", None, b"after"), first._context(b"message", KEYS[1].address)
+    assert second._open(b"message", KEYS[1].address, sealed) == b"after"
+    for key in (old, None):
+        with pytest.raises(VerificationError):
+            consortium.keys[0].own.open(context, sealed, key)
+    assert first._own_key.give(KEYS[0].address, first._present) == b""
+
+
+def test_a_message_to_one_member_reaches_no_other(consortium) -> None:
+    for first, second, third, fourth in (consortium.study(1, 2, 3, 0), consortium.nodes):
+        for end in (second, third, fourth):
+            end.subscribe("leaves", end._index)
+        first.send("leaves", first._index, second._index, b"for one")
+        first.publish("leaves", first._index, b"for all")
+        assert {message.data for message in heard(second, 2)} == {b"for one", b"for all"}
+        assert [message.data for end in (third, fourth) for message in heard(end, 1)] == [b"for all"] * 2
+
+
 def test_the_largest_message_fits(pair) -> None:
     first, second = pair.study(0, 1)
     large = bytes(MAX_MESSAGE_BYTES)

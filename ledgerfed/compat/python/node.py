@@ -54,6 +54,9 @@ class _Transport(_Port):
     def has_unread(self, _sender: int, _receiver: int) -> bool:
         return False
 
+    def send(self, topic: str, sender: int, _receiver: int, data: bytes) -> None:
+        self.publish(topic, sender, data)
+
     def request_all(self, protocol: str, data: bytes, sender: int) -> Iterator[tuple[int, bytes]]:
         for peer in (peer for peer in range(self._members()) if peer != sender):
             with suppress(LedgerFedError):  # a peer that does not answer is left out, as in every transport

@@ -6,8 +6,8 @@ of `read` through. That the bytes have their hash is for `read` to ensure.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any, Final
+from collections.abc import Callable, Iterator
+from typing import Any, Final, TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -21,6 +21,18 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate
 
 HEAD_BYTES: Final = 5
+_Decoded = TypeVar("_Decoded", npt.NDArray[Any], Blocks)
+
+
+class KeptShard(bytes):
+    """A shard that `read` returns many times; it is decoded once, into arrays that nobody can change."""
+
+    decoded: dict[tuple[object, int], Any]
+
+    def __new__(cls, data: bytes) -> KeptShard:
+        shard = super().__new__(cls, data)
+        shard.decoded = {}
+        return shard
 
 
 def may_be_shard(head: bytes) -> bool:
@@ -36,14 +48,14 @@ def model_values(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> It
 def model_words(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[npt.NDArray[Any]]:
     """Yield what `model_values` does, as int32 where that holds a shard: only to compare or convert."""
     for span, digest in _spans(basis, model.width, model.shards[: len(basis.initial)], "model"):
-        yield decode_words(read(digest), len(span))
+        yield _decoded(decode_words, read(digest), len(span))
 
 
 def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> Iterator[Blocks]:
     """Yield each shard of an update; it must be zero in the tensors that are not trained."""
     frozen = basis.frozen
     for span, digest in _spans(basis, update.width, update.shards, "update"):
-        blocks = decode_blocks(read(digest), len(span))
+        blocks = _decoded(decode_blocks, read(digest), len(span))
         for held in frozen:
             start, stop = max(held.start, span.start), min(held.stop, span.stop)
             if start < stop and blocks.mantissas.reshape(-1)[start - span.start : stop - span.start].any():
@@ -51,6 +63,18 @@ def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) ->
                     f"the update changes a tensor that is not floating-point, at {held.start} of the vector"
                 )
         yield blocks
+
+
+def _decoded(decode: Callable[[bytes, int], _Decoded], shard: bytes, size: int) -> _Decoded:
+    if not isinstance(shard, KeptShard):
+        return decode(shard, size)
+    if (decode, size) not in shard.decoded:
+        made = decode(shard, size)
+        for array in (made.mantissas, made.shifts) if isinstance(made, Blocks) else (made,):
+            array.setflags(write=False)
+        shard.decoded[decode, size] = made
+    found: _Decoded = shard.decoded[decode, size]
+    return found
 
 
 def _spans(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import RoundInput, needed_shards, scheme_of
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 MAX_FETCHED_BYTES = 1 << 24
 """The longest document whose hash can stand on the ledger."""
+MOST_KEPT, LONGEST_KEPT = 32, 1 << 18
 
 
 class Fetcher:
@@ -36,8 +37,9 @@ class Fetcher:
         self._chain = chain
         self._transport = transport
         self._blobs = blobs
-        self.archive = Archive(self.fetch)
+        self.archive = Archive(self._document)
         self.shards = Shards(chain, transport, blobs, work or AtOnce())
+        self._documents: dict[bytes, bytes] = {}
         self._missed: dict[bytes, int] = {}
         self._held: set[tuple[bytes, int]] = set()
         self._named: dict[Opening, tuple[bytes, ...]] = {}
@@ -45,12 +47,22 @@ class Fetcher:
     def begin_round(self) -> None:
         """Forget which hashes nobody had, and which were here."""
         self._missed, self._held, self._named = {}, set(), {}
+        self._documents = {}
         self.shards.begin_round()
 
-    def fetch(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES) -> bytes:
+    def _document(self, digest: bytes) -> bytes:
+        """Return what `fetch` does; each step reads the same few documents, so they stay for the round."""
+        if (data := self._documents.get(digest)) is None:
+            data = self.fetch(digest)
+            if len(self._documents) < MOST_KEPT and len(data) <= LONGEST_KEPT:
+                self._documents[digest] = data
+        return data
+
+    def fetch(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES, author: int | None = None) -> bytes:
         """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them.
 
         Bytes longer than `at_most` count as missing even if stored here, so that all nodes decide alike.
+        Their `author`, or else one validator, is asked before all are.
         """
         try:
             data = self._blobs.get(digest)
@@ -60,12 +72,20 @@ class Fetcher:
             if len(data) <= at_most:
                 return data
             raise NotFoundError(f"{to_hex(digest)} has {len(data)} bytes, where {at_most} are allowed")
-        for peer, answer in self._transport.request_all(BLOB, digest + ANYBODY, self._chain.index):
-            data = self.ask(peer, BLOB, digest, at_most) if answer == digest else answer
+        for data in self._offers(digest, at_most, author):
             if len(data) <= at_most and keccak(data) == digest:
                 self._blobs.put(data)
                 return data
         raise NotFoundError(f"no peer has the bytes with the hash {to_hex(digest)}; wait for one that does")
+
+    def _offers(self, digest: bytes, at_most: int, author: int | None) -> Iterator[bytes]:
+        own = self._chain.index
+        validators = [index for index in self._chain.view.active_validators if index != own]
+        first = validators[own % len(validators)] if author is None and validators else author
+        if first is not None and first != own and digest not in self._missed:
+            yield self.ask(first, BLOB, digest, at_most)
+        for peer, answer in self._transport.request_all(BLOB, digest + ANYBODY, own):
+            yield self.ask(peer, BLOB, digest, at_most) if answer == digest else answer
 
     def ask(self, peer: int, protocol: str, data: bytes, at_most: int) -> bytes:
         """Return a peer's answer; nothing if the request fails or the answer exceeds `at_most` bytes."""
@@ -75,28 +95,28 @@ class Fetcher:
             return b""
         return answer if len(answer) <= at_most else b""
 
-    def has(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES) -> bool:
+    def has(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES, author: int | None = None) -> bool:
         """Return whether this node has or can fetch the bytes with this hash; it asks peers once a block."""
         if (digest, at_most) in self._held:
             return True
         if self._missed.get(digest) == self._chain.head:
             return False
         try:
-            self.fetch(digest, at_most)
+            self.fetch(digest, at_most, author)
         except NotFoundError:
             self._missed[digest] = self._chain.head
             return False
         self._held.add((digest, at_most))
         return True
 
-    def has_payload(self, digest: bytes) -> bool:
+    def has_payload(self, digest: bytes, author: int | None = None) -> bool:
         """Return whether the payload with this hash is here, within the configuration's size limit."""
-        return self.has(digest, self._chain.config.gates.max_payload_bytes)
+        return self.has(digest, self._chain.config.gates.max_payload_bytes, author)
 
     def holds(self, opening: Opening) -> bool:
         """Return whether an update is here: its payload, and the shards that it names, which are pulled."""
         config, digest = self._chain.config, opening.update_hash
-        if not self.has_payload(digest):
+        if not self.has_payload(digest, opening.index):
             return False
         if not scheme_of(config).has_shards:
             return True

@@ -1,13 +1,19 @@
-"""Puts what peers publish into the inbox, requests missing evidence, and answers such requests."""
+"""Puts what peers publish into the inbox, requests missing evidence, and answers such requests.
+
+A peer may read the chain sooner than this node. So a message of a round that has not begun here waits for it,
+and a payload for its opening; each sender has its own limited room.
+"""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.rounds.chain_view import ChainView
+from ledgerfed.node.rounds.evidence_pool import MAX_WAITING
 from ledgerfed.node.rounds.fetching import Fetcher
 from ledgerfed.node.rounds.inbox import Inbox, read_evidence
 from ledgerfed.node.rounds.messages import (
@@ -21,8 +27,10 @@ from ledgerfed.node.rounds.messages import (
     Statement,
 )
 from ledgerfed.node.rounds.publishing import Publisher
+from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.transport.in_process import Newest
 
 if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
@@ -47,25 +55,30 @@ class Listener:
         self._fetcher = fetcher
         self._transport = transport
         self._blobs = blobs
+        self._early: defaultdict[int, Newest[Message]] = defaultdict(Newest)
+        self._early_in = b""
+        self._payloads: dict[int, bytes] = {}
 
     def listen(self) -> None:
-        """Process the messages that have arrived; drop malformed ones and those of other rounds."""
-        self._publisher.repeat_if_asked()
-        inbox = self._inbox
+        """Process the messages that have arrived; drop malformed ones and those of past rounds."""
+        inbox, own = self._inbox, self._chain.index
         take: dict[str, Callable[[Message], None]] = {
             EVIDENCE: self._take_evidence,
             PAYLOAD: self._take_payload,
             PROPOSAL: self._take_proposal,
-            RECEIPT: lambda message: inbox.notebook.take_receipt(Statement.from_bytes(message.data)),
-            SIGNATURE: lambda message: inbox.notebook.take_certificate(Statement.from_bytes(message.data)),
+            RECEIPT: lambda message: inbox.notebook.take_receipt(self._statement(message)),
+            SIGNATURE: lambda message: inbox.notebook.take_certificate(self._statement(message)),
         }
         with inbox.reading:
+            messages = self._waited()
             for topic in TOPICS:
-                for message in self._transport.receive(topic, self._chain.index):
-                    if len(message.data) > inbox.max_evidence_bytes():
-                        continue
+                messages += self._transport.receive(topic, own)
+            for message in messages:
+                if message.topic == PAYLOAD or len(message.data) <= inbox.max_evidence_bytes():
                     with suppress(InvalidValueError):
-                        take[topic](message)
+                        take[message.topic](message)
+            self._store_payloads()
+        self._publisher.repeat_if_asked()
 
     def find_sealed_set(self) -> None:
         """Request the round's evidence if the sealed leaves have not come until the force window is over.
@@ -100,23 +113,51 @@ class Listener:
         here = view.phase is not Phase.OPEN and view.opened_at == opened_at
         return evidence.to_bytes() if here else b""  # encoding takes long: the node goes on meanwhile
 
+    def _waited(self) -> list[Message]:
+        """Return the early messages when another round has begun."""
+        if self._early_in == self._chain.view.opened_at:
+            return []
+        early, self._early, self._early_in = self._early, defaultdict(Newest), self._chain.view.opened_at
+        return [message for waiting in early.values() for _, message in waiting]
+
+    def _keep_early(self, message: Message) -> None:
+        capacity, room = self._chain.config.capacity, 2 * self._inbox.max_evidence_bytes()
+        if message.sender < capacity and all(message != kept for _, kept in self._early[message.sender]):
+            self._early[message.sender].keep(len(message.data), message, capacity + MAX_WAITING, room)
+
+    def _fragment(self, message: Message) -> RoundEvidence:
+        fragment, view = read_evidence(message.data), self._chain.view
+        if fragment.round >= view.round and fragment.opened_at != view.opened_at:
+            self._keep_early(message)
+        return fragment
+
+    def _statement(self, message: Message) -> Statement:
+        statement = Statement.from_bytes(message.data)
+        if statement.round > self._chain.view.round:
+            self._keep_early(message)
+        return statement
+
     def _take_evidence(self, message: Message) -> None:
-        fragment = read_evidence(message.data)
+        fragment = self._fragment(message)
         self._inbox.notebook.merge(fragment, message.sender)
         if self._inbox.last_notebook is not None:
             self._inbox.last_notebook.merge(fragment, message.sender)
 
     def _take_payload(self, message: Message) -> None:
-        """Store a payload whose sender has opened its leaf; nodes that miss it can then fetch it by hash."""
-        opening, payload = self._inbox.notebook.openings.get(message.sender), message.data
-        if opening is None or len(payload) > self._chain.config.gates.max_payload_bytes:
-            return
-        if keccak(payload) == opening.update_hash:
-            self._blobs.put(payload)
+        config = self._chain.config
+        if message.sender < config.capacity and len(message.data) <= config.gates.max_payload_bytes:
+            self._payloads[message.sender] = message.data
+
+    def _store_payloads(self) -> None:
+        """Store the payloads whose senders have opened their leaves; others can then fetch them by hash."""
+        openings = self._inbox.notebook.openings
+        for sender in self._payloads.keys() & openings.keys():
+            if keccak(payload := self._payloads.pop(sender)) == openings[sender].update_hash:
+                self._blobs.put(payload)
 
     def _take_proposal(self, message: Message) -> None:
         chain = self._chain
-        proposal = read_evidence(message.data)
+        proposal = self._fragment(message)
         self._inbox.notebook.merge(proposal, message.sender)
         if message.sender in chain.view.active_validators and proposal.opened_at == chain.view.opened_at:
             self._inbox.proposals[message.sender] = keccak(message.data), proposal

@@ -3,7 +3,7 @@
 Rules:
 - everything that may become evidence (leaves, openings, commitments, reveals) is sent as a fragment of the
   round's evidence document, so there is one format and one merge; a relayer's proposal is the whole document;
-- a `payload` message is the payload of the sender's opened leaf, so that nobody has to request it;
+- a `payload` message is the payload of the leaf that the sender opens next, so that nobody has to request it;
 - documents, and payloads that a node has missed, are requested by hash (`blob`); the answer is the bytes or
   nothing. With ANYBODY after the hash the request goes to all peers at once: a peer that has more than
   SHORT_BYTES answers with the hash alone, and one such peer is then asked for the bytes;
@@ -23,7 +23,7 @@ Rules:
 - the shards of models and updates are requested as `blob`s (`node.rounds.shards`), and a `pace` message
   says how long the sender's training and scoring take (`node.rounds.pacing`);
 - an `attendance` message says in one word whether the sender can send an update
-  (`runtime.health.attendance`);
+  (`runtime.health.attendance`), and a `welcome` says the same to a member that has started;
 - a `refit` message is the transcript at which the round opened that the sender asks for;
 - a receipt and a certificate signature are each a `Statement`, in the bytes below.
 """
@@ -39,11 +39,12 @@ from ledgerfed.transport.in_process import ASIDE
 EVIDENCE, PROPOSAL, RECEIPT, SIGNATURE = "evidence", "proposal", "receipt", "signature"
 PAYLOAD = "payload"
 TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
-"""The topics a node subscribes to, processed in this order: an opening must come before its payload."""
+"""The topics a node subscribes to, processed in this order."""
 SETTLED = "settled"
 STATEMENT = "statement"
 BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
 PACE, ATTENDANCE, REFIT = f"{ASIDE}pace", f"{ASIDE}attendance", f"{ASIDE}refit"
+WELCOME = f"{ASIDE}welcome"
 BLOB, WORD, HELD = "blob", "word", "held"
 SHARE, VOTE, PART = "share", "vote", "part"
 ANYBODY = b"?"

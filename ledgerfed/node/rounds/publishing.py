@@ -1,26 +1,44 @@
-"""Publishes a node's messages, and repeats them.
+"""Publishes a node's messages once, and repeats them if the round stalls.
 
-The network may lose any message, so each is sent again after 1, 2, 4, ... blocks while the phase lasts, and
-at once when a peer has started. An idle round has no end, so there a leaf is repeated every quarter of the
-commit window.
+Links lose messages only when they break, so a repeat is the exception. Rules:
+- a message is repeated when the node has learned nothing new of the round for a sixteenth of the shortest
+  window, and then after twice as long, and so on, while its phase lasts;
+- news puts a repeat off to three sixteenths at most: members are awaited for four;
+- a leaf is put off by its receipt, and by no other news. An idle round has no end, so there a leaf is
+  repeated every quarter of the commit window;
+- a peer that has started gets the messages of the phase at once, and alone;
+- a payload is never repeated: its opening names its hash, and who lacks it fetches it.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.node.rounds.messages import EVIDENCE, PROPOSAL
 from ledgerfed.node.rounds.reporting import Reporter
 from ledgerfed.protocol.evidence import RoundEvidence
-from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.hashing import keccak, to_hex
 
 if TYPE_CHECKING:
     from ledgerfed.transport import InProcessTransport
 
 LEAF = "leaf"
 """The key of a node's own leaf."""
+PARTS: Final = 16
+MOST_PUT_OFF: Final = 3
+
+
+@dataclass(frozen=True, slots=True)
+class _Sent:
+    """A message was last sent to all in a `block`, and is `owed` to peers that have started since."""
+
+    block: int
+    pause: int
+    latest: int
+    owed: frozenset[int] = field(default_factory=frozenset)
 
 
 class Publisher:
@@ -33,24 +51,44 @@ class Publisher:
         self._inbox = inbox
         self._reporter = reporter
         self._transport = transport
-        self._published: dict[str, tuple[int, int]] = {}
+        self._published: dict[str, _Sent] = {}
         self._started: set[int] = set()
-        self._repeats = False
+        self._served: set[int] = set()
+        self._known: object = None
+        self._news_in = 0
 
     def is_due(self, key: str) -> bool:
         """Return whether to send the message `key` now: for the first time, or again in case it was lost."""
-        return self._chain.head >= self._published.get(key, (self._chain.head, 1))[0]
+        sent = self._published.get(key)
+        return sent is None or bool(sent.owed) or self._is_overdue(key, sent)
 
-    def publish_with_backoff(self, topic: str, key: str, data: bytes) -> bool:
-        """Publish `data` now, then after 1, 2, 4, ... more blocks; return whether it was the first time."""
+    def publish_with_backoff(self, topic: str, key: str, data: bytes, first_to: int | None = None) -> bool:
+        """Publish `data` if it is due; return whether it was the first time.
+
+        If only one member needs it at once, the first time it goes to that one, `first_to`.
+        """
         if not self.is_due(key):
             return False
-        first = key not in self._published
-        self.put_off(key)
+        chain, sent = self._chain, self._published.get(key)
         self._reporter.actions_taken += 1
-        self._reporter.repeats += not first
-        self._transport.publish(topic, self._chain.index, data)
-        return first
+        self._reporter.repeats += sent is not None
+        if sent is not None and not self._is_overdue(key, sent):
+            self._published[key] = replace(sent, owed=frozenset())
+            receivers: frozenset[int] | None = sent.owed
+        else:
+            self._note(key, self._first_pause(), MOST_PUT_OFF)
+            receivers = frozenset({first_to}) if sent is None and first_to is not None else None
+        if receivers is None:
+            self._transport.publish(topic, chain.index, data)
+        for receiver in sorted(receivers or ()):
+            if receiver != chain.index:
+                self._transport.send(topic, chain.index, receiver, data)
+        return sent is None
+
+    def publish_once(self, topic: str, key: str, data: bytes) -> None:
+        """Publish what can be fetched by its hash, the first time."""
+        if key not in self._published:
+            self.publish_with_backoff(topic, key, data)
 
     def publish_evidence(self, key: str, fragment: RoundEvidence) -> bool:
         """Publish a piece of evidence if it is due, and add it to this node's notebook."""
@@ -61,28 +99,31 @@ class Publisher:
 
     def propose(self, proposal: RoundEvidence) -> bool:
         """Publish a proposal and keep it for this node's own judgement; return whether it is new."""
-        digest = proposal.hash()
+        document = proposal.to_bytes()
+        digest = keccak(document)
         self._inbox.proposals[self._chain.index] = digest, proposal
-        return self.publish_with_backoff(PROPOSAL, f"proposal {to_hex(digest)}", proposal.to_bytes())
+        return self.publish_with_backoff(PROPOSAL, f"proposal {to_hex(digest)}", document)
 
     def put_off(self, key: str) -> None:
-        """Make `key` due again after 1, 2, 4, ... blocks."""
-        _, pause = self._published.get(key, (0, 1))
-        if key == LEAF and self._chain.view.is_idle(self._chain.head + pause):
-            pause = min(pause, max(1, self._chain.view.window // 4))
-        self._published[key] = (self._chain.head + pause, 2 * pause)
+        """Make the question `key` due again after 1, 2, 4, ... blocks."""
+        self._note(key, 1, 1)
 
     def repeat_for(self, peer: int) -> None:
-        """Send this phase's messages again at the next step, as `peer` has started; once per peer."""
-        if peer not in self._started:
-            self._started.add(peer)
-            self._repeats = True
+        """Send a peer that has started this phase's messages at the next step; once per peer."""
+        self._started.add(peer)
 
     def repeat_if_asked(self) -> None:
-        """Make every message due now if `repeat_for` has asked for it."""
-        if self._repeats:
-            self._repeats = False
-            self._published = dict.fromkeys(self._published, (self._chain.head, 1))
+        """Make every message due for the peers of `repeat_for`, and note whether the round has got on."""
+        notebook, head = self._inbox.notebook, self._chain.head
+        pieces = notebook.leaves, notebook.openings, notebook.commitments, notebook.reveals
+        known = (*map(len, pieces), len(notebook.certificates), len(self._inbox.proposals))
+        if (known, self._chain.view.transcript) != self._known:
+            self._known, self._news_in = (known, self._chain.view.transcript), head
+        if peers := self._started.copy() - self._served:
+            self._served |= peers
+            soon = head + MOST_PUT_OFF * self._first_pause()  # for a peer that takes nothing sent to it alone
+            for key, sent in self._published.items():
+                self._published[key] = replace(sent, latest=min(sent.latest, soon), owed=sent.owed | peers)
 
     def forget_messages(self) -> None:
         """Treat every message as never sent: in another round, or on another branch of the chain."""
@@ -90,4 +131,24 @@ class Publisher:
 
     def forget_peers(self) -> None:
         """Let each peer cause one more repetition, as the transcript has changed."""
-        self._started = set()
+        self._started -= self._served
+        self._served = set()
+
+    def _first_pause(self) -> int:
+        windows = self._chain.config.windows
+        return max(1, min(windows.commit, windows.score, windows.certify) // PARTS)
+
+    def _note(self, key: str, first: int, put_off: int) -> None:
+        chain, sent = self._chain, self._published.get(key)
+        pause = first if sent is None else 2 * sent.pause
+        longest = max(pause, put_off * first if first > 1 else 1)
+        if key == LEAF and chain.view.is_idle(chain.head + longest):
+            pause, longest = (min(one, max(1, chain.view.window // 4)) for one in (pause, longest))
+        self._published[key] = _Sent(chain.head, pause, chain.head + longest)
+
+    def _is_overdue(self, key: str, sent: _Sent) -> bool:
+        chain, since = self._chain, max(sent.block, self._news_in)
+        if key == LEAF:
+            has_receipt = any(index == chain.index for _, index in self._inbox.notebook.receipts)
+            since = sent.latest if has_receipt else sent.block
+        return chain.head >= min(since + sent.pause, sent.latest)

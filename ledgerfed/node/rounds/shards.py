@@ -9,7 +9,8 @@ Rules:
   are asked who has the shard, and the fastest of those is the next source;
 - a pull that finds no source for a shard ends, and begins again in the next block;
 - a shard beyond the limit counts as missing even if it is stored here, so that all nodes decide alike;
-- a round reads a shard many times, so the first IN_MEMORY bytes that it reads stay in memory until it ends.
+- a round reads a shard many times, so the first IN_MEMORY bytes that it reads stay in memory, decoded, until
+  it ends.
 """
 
 from __future__ import annotations
@@ -101,10 +102,12 @@ class Shards:
     def get(self, digest: bytes) -> bytes:
         """Return a shard; wait for a peer's if it is missing or damaged. NotFoundError: nobody has it."""
         if (data := self._read.get(digest)) is None:
+            from ledgerfed.consensus.aggregation.sharded import KeptShard  # it loads numpy
+
             data = self._stored_or_fetched(digest)
             with self._reading:
                 if len(data) <= self._room and digest not in self._read:
-                    self._read[digest] = data
+                    data = self._read[digest] = KeptShard(data)
                     self._room -= len(data)
         return data
 

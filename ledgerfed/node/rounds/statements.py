@@ -58,6 +58,7 @@ class Statements:
         self._transport = transport
         self._blobs = blobs
         self._own = own
+        self._early: dict[int, bytes] = {}
         self._transport.subscribe(STATEMENT, self._chain.index)
 
     @classmethod
@@ -101,11 +102,14 @@ class Statements:
         self._publisher.publish_with_backoff(STATEMENT, "statement", self._binding())
 
     def listen(self) -> None:
-        """Store the statements that other members' opened leaves bind."""
+        """Store the statements that other members' opened leaves bind; a member's newest waits for that."""
         for message in self._transport.receive(STATEMENT, self._chain.index):
-            if len(message.data) == BINDING_BYTES and self._is_bound(message.sender, keccak(message.data)):
-                self._blobs.put(message.data)
-                self._fetcher.has(message.data[: BINDING_BYTES // 2], MAX_STATEMENT_BYTES)
+            if len(message.data) == BINDING_BYTES and message.sender < self._chain.config.capacity:
+                self._early[message.sender] = message.data
+        for member, binding in tuple(self._early.items()):
+            if self._is_bound(member, keccak(binding)):
+                self._blobs.put(self._early.pop(member))
+                self._fetcher.has(binding[: BINDING_BYTES // 2], MAX_STATEMENT_BYTES, member)
 
     def _binding(self) -> bytes:
         return binding_of(keccak(self._own()), self._signing.secret_salt("leaf"))

@@ -155,10 +155,10 @@ class Trainer:
         if draft is not None and self._publisher.is_due("opening"):
             self.release(opening, draft[_BOUND.size :])
             self._blobs.put(draft[_BOUND.size :])
+            # every member keeps it for audits; it goes first, or those who see the opening would fetch it
+            self._publisher.publish_once(PAYLOAD, "payload", draft[_BOUND.size :])
         if self._publisher.publish_evidence("opening", self._inbox.notebook.fragment(openings=(opening,))):
             self._reporter.report("open", to_hex(opening.update_hash))
-        if draft is not None:  # everybody needs the payload: each member would otherwise send n requests
-            self._publisher.publish_with_backoff(PAYLOAD, "payload", draft[_BOUND.size :])
         self._statements.show(opening)
 
     def has_answered(self) -> bool:

@@ -19,9 +19,11 @@ class Repeater:
         self._said: bytes | None = None
         self._last, self._pause, self._is_asked = -inf, 0.0, False
 
-    def say(self, data: bytes) -> None:
-        """Publish the data if it is new, or if it is time."""
+    def say(self, data: bytes, *, is_known: bool = False) -> None:
+        """Publish the data if it is time, or if it is new and not what all have just heard: `is_known`."""
         now = time.monotonic()
+        if is_known and self._said is not None:
+            self._said = data
         if data != self._said:
             self._said, self._pause = data, FIRST_PAUSE
         elif now - self._last >= self._pause:

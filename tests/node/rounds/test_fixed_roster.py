@@ -46,7 +46,7 @@ class Study:
         answers = Figures(figure or index + 1)
         usual = {"allows_restart": self.world.config.roster[index].allows_restart}
         summands = Summands(
-            task=AnsweringTask(answers), rows=OwnRows(digest=answers.digest, **usual | stated)
+            task=AnsweringTask(answers), rows=OwnRows(**{"digest": answers.digest} | usual | stated)
         )
         self.world.tasks[index] = summing(lambda _: summands)
         self.world.start(index)
@@ -167,6 +167,15 @@ def test_a_member_answers_from_no_other_rows_than_at_first(study, hidden):
     assert "commit" not in found.world.steps(1, 2)
 
     found.start(1)
+    found.play(2)
+    assert found.totals() == exact(1, 2, 3, 4)
+
+
+@pytest.mark.ci
+def test_a_study_goes_on_from_the_digest_that_a_release_has_recorded(study):
+    found = study(hidden=False)
+    found.play(1)
+    found.start(1, digest=b"today's digest of the same rows", released_digest=lambda: Figures(2).digest)
     found.play(2)
     assert found.totals() == exact(1, 2, 3, 4)
 

@@ -64,7 +64,7 @@ def test_a_formula_expands_into_its_terms(text, terms):
         ("y ~ x + x:a", "has x:a without a; write x*a"),
         ("y ~ x + np.log(y)", "has 'y' on both sides"),
         ('y ~ Q("\x1b[2J")', "\\x1b[2J"),
-        ("y ~ " + "*".join(f"x{n}" for n in range(200)), "more than 40 terms"),
+        ("y ~ " + "*".join(f"x{n}" for n in range(200)), "more than 100 terms"),
         ("y ~ " + "x + " * 300 + "x", "1,205 characters, and the limit is 1,000"),
         (None, "a formula is text"),
     ],

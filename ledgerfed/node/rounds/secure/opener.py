@@ -168,7 +168,8 @@ class Opener:
             digest = part_digest(self._chain.view.federation, batch.name, roster.name, share)
             part = Part(self._chain.index, share, self._signing.signer.sign_digest(digest))
             self._take(part.index, part)
-            if self._node.publisher.publish_with_backoff(PART, key, part.to_bytes()):
+            relayer = self._chain.view.turns[0]  # the others open the sum only after a quarter of the window
+            if self._node.publisher.publish_with_backoff(PART, key, part.to_bytes(), relayer):
                 self._node.reporter.report("part")
 
     def _open(self, batch: Batch, roster: _Roster, votes: list[RosterVote]) -> OpenedSum | None:

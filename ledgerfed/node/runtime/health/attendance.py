@@ -20,7 +20,7 @@ from ledgerfed.consensus.finish import Finish
 from ledgerfed.consensus.totals.plan import blocking_leavers, standing
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.node.rounds.course import Course
-from ledgerfed.node.rounds.messages import ATTENDANCE
+from ledgerfed.node.rounds.messages import ATTENDANCE, WELCOME
 from ledgerfed.node.rounds.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_ROWS, SIT_OUT, TERMS
 from ledgerfed.node.runtime.health.standing import Attends, RosterSummary, Turnout
 from ledgerfed.node.runtime.task import task_for
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from ledgerfed.node.rounds.context import NodeContext
 
 LONGEST_PAUSE: Final = 60.0
+"""Between two repeats of one word, once anybody is heard; a member that starts is told at once."""
 FORGOTTEN_AFTER: Final = 10 * LONGEST_PAUSE
 """A node says nothing while it fits its series, which can take minutes."""
 REGATHER_SECONDS: Final = 15.0
@@ -65,7 +66,8 @@ class Attendance:
         self._sent: Collection[int] = ()
         self._wanted_at = clock()
         self._verdicts: tuple[bytes, tuple[Verdict, ...]] = b"", ()
-        node.ports.transport.subscribe(ATTENDANCE, node.index)
+        for topic in (ATTENDANCE, WELCOME):
+            node.ports.transport.subscribe(topic, node.index)
 
     def look(self) -> Turnout:
         """Exchange messages, and return the turnout now; for the node's own thread."""
@@ -108,12 +110,13 @@ class Attendance:
     def _listen(self, now: float) -> None:
         node = self._node
         words = {word.encode(): word for word in Attends}
-        for message in node.ports.transport.receive(ATTENDANCE, node.index):
+        receive = node.ports.transport.receive
+        for message in (*receive(WELCOME, node.index), *receive(ATTENDANCE, node.index)):
             run, word = message.data[:_RUN_BYTES], message.data[_RUN_BYTES:]
             if message.sender >= len(node.chain.view.members):
                 continue
-            if self._heard.get(message.sender, (b"",))[0] != run:
-                self._pause = min(self._pause, 1.0)
+            if message.topic == ATTENDANCE and self._heard.get(message.sender, (b"",))[0] != run:
+                node.ports.transport.send(WELCOME, node.index, message.sender, self._said())
             self._heard[message.sender] = run, words.get(word, Attends.MISSED), now
 
     def _tell(self, now: float) -> None:
@@ -121,8 +124,11 @@ class Attendance:
             self._word, self._pause = word, 0.0
         if abs(now - self._told_at) >= self._pause:  # the clock may have been set back
             self._told_at = now
-            self._pause = min(max(1.0, 2 * self._pause), LONGEST_PAUSE)
-            self._node.ports.transport.publish(ATTENDANCE, self._node.index, self._run + word.encode())
+            self._pause = LONGEST_PAUSE if self._heard else min(max(1.0, 2 * self._pause), LONGEST_PAUSE)
+            self._node.ports.transport.publish(ATTENDANCE, self._node.index, self._said())
+
+    def _said(self) -> bytes:
+        return self._run + self._word.encode()
 
     def _own_word(self) -> Attends:
         found = self._node.reporter.hindrances

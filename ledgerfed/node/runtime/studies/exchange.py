@@ -1,7 +1,8 @@
 """Brings the signed documents of all studies to all members of the consortium, also after an absence.
 
 Rules:
-- a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs;
+- a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs.
+  It fetches no state of a study twice, and does not hurry to publish one that another member has published;
 - a document counts by its author's signature, whoever brings it;
 - a proposal counts if all whom it names are, or were, members; and of one proposer, MOST_OPEN that have not
   started or been withdrawn;
@@ -89,6 +90,7 @@ class StudyExchange:
         self._inventory = b""
         self._heard: dict[int, _Inventory] = {}
         self._wanted: dict[int, list[_Holding]] = {}
+        self._had: set[_Holding] = set()
         self._members: Collection[bytes] = ()
         self._refusals = Counter[int]()
         self._told: set[tuple[int, str]] = set()
@@ -98,10 +100,11 @@ class StudyExchange:
     def look(self, members: Collection[bytes]) -> list[StudyRecord]:
         """Publish, listen and fetch once, and return all studies; `members` are all that ever were."""
         if members != self._members:  # a proposal may have named one that was not known yet
-            self._members = members
+            self._members, self._had = members, set()
             self._wanted = {sender: [*heard.studies] for sender, heard in self._heard.items()}
         self._take_stock()
-        self._repeater.say(self._inventory)
+        heard = {holding for inventory in self._heard.values() for holding in inventory.studies}
+        self._repeater.say(self._inventory, is_known=all(one in heard for one, _ in self._held.values()))
         for message in self._transport.receive(INVENTORY, self._index):
             self._hear(message.sender, message.data)
         for sender in [*self._wanted]:
@@ -118,6 +121,7 @@ class StudyExchange:
         if records != self._records:
             holdings = [_holding(record) for record in records]
             self._records = records
+            self._had = {one for one in self._had if one.proposal in self._held} | {*holdings}
             self._held = {one.proposal: (one, record) for one, record in zip(holdings, records, strict=True)}
             self._inventory = _Inventory(self._run, tuple(holdings)).to_bytes()
         return records
@@ -140,7 +144,8 @@ class StudyExchange:
         wanted, fetches, due = self._wanted[sender], 0, time.monotonic() + FETCH_SECONDS
         while wanted and fetches < MOST_FETCHES and time.monotonic() < due:
             holding = wanted[-1]
-            if holding != self._held.get(holding.proposal, (None,))[0]:
+            held = self._held.get(holding.proposal)
+            if held is None or not (holding == held[0] or holding in self._had):
                 fetches += 1
                 data = self._transport.request(sender, DOSSIER, holding.proposal, self._index)
                 try:
