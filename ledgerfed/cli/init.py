@@ -11,14 +11,14 @@ from ledgerfed.cli.flags import FIRST_OF_CLIENT, FIRST_OF_PLAN, with_flags
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.released import keep_released
-from ledgerfed.sdk.keywords import ColumnKeywords, OfInit, ReadingKeywords
+from ledgerfed.sdk.keywords import ColumnKeywords, OfInit
 
 
 @with_flags(
     "table",
     ColumnKeywords,
     "name members file as_json task modalities horizon publish_units",
-    ReadingKeywords,
+    options.FIRST_OF_READING,
     "family privacy epsilon",
     FIRST_OF_CLIENT,
     FIRST_OF_PLAN,

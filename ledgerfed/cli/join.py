@@ -12,7 +12,7 @@ from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.released import keep_released
-from ledgerfed.sdk.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
+from ledgerfed.sdk.keywords import ColumnKeywords, JoinKeywords
 
 
 @with_flags(
@@ -20,7 +20,7 @@ from ledgerfed.sdk.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords
     ColumnKeywords,
     "family directory listen peers rpc other_size rounds poll",
     "page as_json anchor_chain table modalities",
-    ReadingKeywords,
+    options.FIRST_OF_READING,
     FIRST_OF_CLIENT,
 )
 def join(

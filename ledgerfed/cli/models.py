@@ -63,7 +63,6 @@ def models(
     agg: options.Agg = None,
     timezone: options.Timezone = None,
     country: Country = None,
-    season: options.Season = None,
     sheet: options.Sheet = None,
     export: Annotated[
         Path | None,
@@ -80,6 +79,7 @@ def models(
             "--history", help="Network: your client's metrics by round; --export writes them as a table."
         ),
     ] = False,
+    season: options.Season = None,
 ) -> None:
     """List forecasting models, or export a certified model.
 

@@ -26,6 +26,8 @@ SeriesColumn = Annotated[str | None, flag(ColumnKeywords, "series")]
 MemberColumn = Annotated[
     str | None, typer.Option(help="The column that names the member; default: each series is one.")
 ]
+FIRST_OF_READING = "freq agg timezone country sheet"
+"""The released flags of `ReadingKeywords`, which keep their positions among a command's arguments."""
 Sheet = Annotated[str | None, flag(ReadingKeywords, "sheet")]
 Freq = Annotated[str | None, flag(ReadingKeywords, "freq")]
 Agg = Annotated[str | None, flag(ReadingKeywords, "agg")]

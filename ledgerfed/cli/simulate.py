@@ -29,7 +29,7 @@ _ALL_ERRORS = "--json has all"
 
 @with_flags(
     "files horizon level target time series hostile rounds output picture keep_unusual as_json task modality",
-    "member_col cases by_modality ignore freq agg timezone country season sheet members jobs family privacy",
+    "member_col cases by_modality ignore freq agg timezone country sheet members jobs family privacy",
     "epsilon delta predictors categories min_events ridge client python option rule top_k",
 )
 def simulate(
@@ -82,7 +82,6 @@ def simulate(
     agg: options.Agg = None,
     timezone: options.Timezone = None,
     country: Country = None,
-    season: options.Season = None,
     sheet: options.Sheet = None,
     members: Members = None,
     jobs: Jobs = None,
@@ -119,6 +118,7 @@ def simulate(
             rich_help_panel="Risk",
         ),
     ] = False,
+    season: options.Season = None,
     **given: Annotated[Any, Scope.SIMULATION],
 ) -> None:
     """Simulate a federation on your own tables.
@@ -348,13 +348,13 @@ def compare(
     agg: options.Agg = None,
     timezone: options.Timezone = None,
     country: Country = None,
-    season: options.Season = None,
     sheet: options.Sheet = None,
     member_col: options.MemberColumn = None,
     members: Members = None,
     jobs: Jobs = None,
     family: options.Families = None,
     privacy: options.Privacy = "open",
+    season: options.Season = None,
 ) -> None:
     """Compare federated forecasts of your tables with baselines.
 

@@ -18,7 +18,7 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose, ReadingKeywords
+from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
 Name = Annotated[str, typer.Argument(help="The study's name, as `ledgerfed study list` has it.")]
@@ -34,7 +34,7 @@ Yes = Annotated[bool, typer.Option("--yes", help="Do not ask.")]
 @with_flags(
     "name table purpose task privacy predecessor write file dry_run invite least days directory as_json",
     ColumnKeywords,
-    ReadingKeywords,
+    options.FIRST_OF_READING,
 )
 def study_propose(
     name: Annotated[str, typer.Argument(help="The new study's name: small letters, digits and -.")],
@@ -123,7 +123,9 @@ def study_show(
 
 
 @study_app.command("approve")
-@with_flags("name table data modalities least expose yes directory as_json", ColumnKeywords, ReadingKeywords)
+@with_flags(
+    "name table data modalities least expose yes directory as_json", ColumnKeywords, options.FIRST_OF_READING
+)
 def study_approve(
     name: Name,
     table: Table = "",

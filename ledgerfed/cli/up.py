@@ -24,7 +24,7 @@ class _UpFlags(UpKeywords, ReadingKeywords, total=False):
 @with_flags(
     "file rpc directory rounds poll",
     "following simulate target time series keep_unusual page as_json public_rpc anchor_chain",
-    ReadingKeywords,
+    options.FIRST_OF_READING,
     "family private listen",
     FIRST_OF_CLIENT,
 )

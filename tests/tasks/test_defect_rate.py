@@ -147,7 +147,7 @@ def test_options_set_a_members_stake():
     ("options", "said"),
     [
         ({"size": 39}, "size is a whole number from 40, which holds this member's rows, to 16777216; got 39"),
-        ({"size": 1 << 21}, "got 2097152"),
+        ({"size": 1 << 25}, "got 33554432"),
         ({"size": "large"}, "got 'large'"),
         ({"allow_restart": "no"}, "allow_restart is true or false, got 'no'"),
         ({"alow_restart": True}, "no option 'alow_restart'; it takes size, allow_restart, same_rows"),

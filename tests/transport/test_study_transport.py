@@ -150,7 +150,6 @@ def test_a_removed_member_reads_nothing_that_is_sent_afterwards(consortium, wher
         consortium.nodes[1].set_members(consortium.town.peers)
 
 
-@pytest.mark.ci
 @pytest.fixture
 def quick_keys(monkeypatch):
     monkeypatch.setattr("ledgerfed.transport.sender_keys.KEY_SECONDS", 0.3)
@@ -209,6 +208,7 @@ def test_a_message_to_one_member_reaches_no_other(consortium) -> None:
         assert [message.data for end in (third, fourth) for message in heard(end, 1)] == [b"for all"] * 2
 
 
+@pytest.mark.ci
 def test_the_largest_message_fits(pair) -> None:
     first, second = pair.study(0, 1)
     large = bytes(MAX_MESSAGE_BYTES)

@@ -73,6 +73,7 @@ def test_a_stacked_weight_is_the_best_one_or_stays_near_its_prior():
     own, other = np.random.default_rng(0).normal(size=(2, 3, 2000))
     assert stacked(own, 2 * other, 0.7)[1] == pytest.approx([0.2] * 3, abs=0.03)
     assert stacked(own, 30 * other, 0.7)[1].tolist() == [0, 0, 0]
-    assert stacked(own[:, :4], other[:, :4], 0.3)[1] == pytest.approx([0.3] * 3, abs=0.12)
+    shrunk, unshrunk = (stacked(own[:, :4], other[:, :4], 0.3, *spread)[1] for spread in ((), (1e6,)))
+    assert ((unshrunk < shrunk) & (shrunk < 0.3)).all()
     assert stacked(own, own, 0.3)[1] == pytest.approx([0.3] * 3)
     assert stacked(own, other * np.nan, 0.3)[1] == pytest.approx([0.3] * 3)

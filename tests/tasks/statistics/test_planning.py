@@ -112,7 +112,10 @@ def test_guards_cover_what_a_matrix_would_open():
         (glm("dead ~ sqrt(change)"), "needs values from 0 on"),
         (glm("dead ~ arm + C(arm)"), "spells the category 'arm' in two ways"),
         (glm("dead ~ C(arm, Treatment('z'))"), "no level 'z'; choose the reference among 'a', 'b'"),
-        (glm("dead ~ stage*arm*age*days*change*smokes + days:log(age)*stage*arm"), "and the limit is 100"),
+        (
+            glm("dead ~ stage*arm*age*days*change*smokes + log(age)*sqrt(days)*log1p(days)"),
+            "makes 103 terms, and the limit is 100",
+        ),
         (glm("log(age) ~ arm", "poisson"), "cannot be log(age)"),
         (glm("arm ~ age", "gaussian"), "arm needs numbers"),
     ],

@@ -42,7 +42,10 @@ MISTAKES = [
     (lambda: study_of(round_to=1).describe("age"), "set it to 5 or more, or set min_cell = 0"),
     (lambda: study_of(round_to=None).describe("age"), "round_to is a whole number from 1 to 100"),
     (lambda: study_of().describe("age", by=["arm", "sex"]), "by is the name of one column"),
-    (lambda: study_of().describe("sex", by="age"), "a category has at most 128; merge them"),
+    (
+        lambda: having(bed=np.arange(len(ROWS))).describe("sex", by="bed"),
+        "a category has at most 128; merge them",
+    ),
     (lambda: study_of().describe("age").crosstab("age"), "no levels of 'age'; choose a categorical column"),
     (lambda: having(x=np.nan).describe("x"), "'x' is empty in every row; leave it out"),
     (lambda: having(x=pd.Timestamp("2020")).describe("x"), "give numbers or text, such as the days"),
