@@ -61,6 +61,8 @@ if TYPE_CHECKING:
 
 REQUEST_SECONDS: Final = 5.0
 RENEW_SECONDS: Final = 2.0
+FEW: Final = 8
+"""With more members than this, subscriptions are repeated less often, as each reaches all nodes."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 10.0
 """The pause between two requests to all members to introduce themselves."""
 MANY: Final = 50
@@ -405,7 +407,7 @@ class ZenohTransport(NodeTransport):
             if now - asked >= crowd * pause:
                 self._greet(EVERYONE)
                 pause, asked = min(2 * pause, LONGEST_PAUSE), now
-            if self._news.wait(crowd * min(pause, RENEW_SECONDS)):
+            if self._news.wait(min(crowd * pause, RENEW_SECONDS * max(1.0, len(self._peers.peers) / FEW))):
                 self._closed.wait(SETTLE_SECONDS)
                 self._news.clear()
                 pause, asked = FIRST_PAUSE, -inf

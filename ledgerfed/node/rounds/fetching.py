@@ -39,6 +39,8 @@ class Fetcher:
         self._blobs = blobs
         self.archive = Archive(self._document)
         self.shards = Shards(chain, transport, blobs, work or AtOnce())
+        self.proposed: dict[int, tuple[bytes, bytes]] = {}
+        """Each validator's newest proposal with its hash: one of them is the evidence that is certified."""
         self._documents: dict[bytes, bytes] = {}
         self._missed: dict[bytes, int] = {}
         self._held: set[tuple[bytes, int]] = set()
@@ -79,6 +81,7 @@ class Fetcher:
         raise NotFoundError(f"no peer has the bytes with the hash {to_hex(digest)}; wait for one that does")
 
     def _offers(self, digest: bytes, at_most: int, author: int | None) -> Iterator[bytes]:
+        yield from (data for known, data in tuple(self.proposed.values()) if known == digest)
         own = self._chain.index
         validators = [index for index in self._chain.view.active_validators if index != own]
         first = validators[own % len(validators)] if author is None and validators else author

@@ -160,4 +160,5 @@ class Listener:
         proposal = self._fragment(message)
         self._inbox.notebook.merge(proposal, message.sender)
         if message.sender in chain.view.active_validators and proposal.opened_at == chain.view.opened_at:
-            self._inbox.proposals[message.sender] = keccak(message.data), proposal
+            self._inbox.proposals[message.sender] = (digest := keccak(message.data)), proposal
+            self._fetcher.proposed[message.sender] = digest, message.data

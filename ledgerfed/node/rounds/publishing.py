@@ -140,7 +140,7 @@ class Publisher:
 
     def _note(self, key: str, first: int, put_off: int) -> None:
         chain, sent = self._chain, self._published.get(key)
-        pause = first if sent is None else 2 * sent.pause
+        pause = first if sent is None else 2 * max(sent.pause, min(chain.head, sent.latest) - sent.block)
         longest = max(pause, put_off * first if first > 1 else 1)
         if key == LEAF and chain.view.is_idle(chain.head + longest):
             pause, longest = (min(one, max(1, chain.view.window // 4)) for one in (pause, longest))
