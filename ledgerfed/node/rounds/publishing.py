@@ -3,7 +3,7 @@
 Links lose messages only when they break, so a repeat is the exception. Rules:
 - a message is repeated when the node has learned nothing new of the round for a sixteenth of the shortest
   window, and then after twice as long, and so on, while its phase lasts;
-- news puts a repeat off to three sixteenths at most: members are awaited for four;
+- news puts a repeat off to three sixteenths at most, from the start of the phase: members are awaited for four;
 - a leaf is put off by its receipt, and by no other news. An idle round has no end, so there a leaf is
   repeated every quarter of the commit window;
 - a peer that has started gets the messages of the phase at once, and alone;
@@ -56,6 +56,7 @@ class Publisher:
         self._served: set[int] = set()
         self._known: object = None
         self._news_in = 0
+        self._phase = chain.view.phase
 
     def is_due(self, key: str) -> bool:
         """Return whether to send the message `key` now: for the first time, or again in case it was lost."""
@@ -119,6 +120,10 @@ class Publisher:
         known = (*map(len, pieces), len(notebook.certificates), len(self._inbox.proposals))
         if (known, self._chain.view.transcript) != self._known:
             self._known, self._news_in = (known, self._chain.view.transcript), head
+        if self._phase is not self._chain.view.phase:  # the round got on without a repeat; a new wait begins
+            self._phase = self._chain.view.phase
+            for key, sent in self._published.items():
+                self._published[key] = replace(sent, block=head, latest=head + sent.latest - sent.block)
         if peers := self._started.copy() - self._served:
             self._served |= peers
             soon = head + MOST_PUT_OFF * self._first_pause()  # for a peer that takes nothing sent to it alone
