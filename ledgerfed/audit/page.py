@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date
 
 from ledgerfed.audit import network_limits
 from ledgerfed.audit.charter import in_utc
@@ -35,7 +37,16 @@ from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.score import ONE
 
 
-def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
+@dataclass(frozen=True, slots=True)
+class Authorship:
+    """Who wrote a report, on which `day`, and the command with which its reader can `check` it."""
+
+    author: str
+    day: date
+    check: str
+
+
+def report_page(report: AuditReport, names: Sequence[str] = (), written: Authorship | None = None) -> str:
     """Return the page, in which all text is escaped; `names` are the members' names, by registry index."""
     name, config = namer(names), report.config
     target = parse_canonical(config.basis).get("target") if config else None
@@ -57,6 +68,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
     page = templates().get_template("report.html")
     return page.render(
         report=report,
+        written=written,
         target=target if isinstance(target, dict) else {},
         refusals=refusals,
         withheld=withheld,

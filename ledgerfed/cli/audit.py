@@ -6,6 +6,7 @@ import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, replace
+from datetime import UTC, datetime
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
@@ -159,7 +160,10 @@ def audit_verify(
     if report is not None:
         people = [name.strip() for name in (names or "").split(",") if name.strip()]
         is_of_last_model = of_round is not None and report.name.endswith(_PROVENANCE)
-        _write_report(verify(weights_of=None) if is_of_last_model else found, history, report, people)
+        flags = {"genesis_transcript": "genesis", "block_hash": "block", "final_transcript": "transcript"}
+        values = "".join(f" --{flag} {to_hex(known[key])}" for key, flag in flags.items() if key in known)
+        by = "whoever verified the bundle", f"ledgerfed audit verify {bundle.name}{values}"
+        _write_report(verify(weights_of=None) if is_of_last_model else found, history, report, people, by)
     document, lines = found.document(), [*found.lines()]
     if weights is not None and found.passed:
         written_round = _write_weights(found, weights, of_round)
@@ -267,9 +271,16 @@ def _require_ending(output: Path | None) -> None:
 
 
 def _write_report(
-    report: AuditReport, history: Callable[[], FederationHistory], output: Path, names: Sequence[str]
+    report: AuditReport,
+    history: Callable[[], FederationHistory],
+    output: Path,
+    names: Sequence[str],
+    by: tuple[str, str],
 ) -> None:
-    """Write what was found for people; or, if the archive holds, its events, or where the model is from."""
+    """Write what was found for people; or, if the archive holds, its events, or where the model is from.
+
+    A page names its author and the command that checks it: `by`.
+    """
     from ledgerfed.audit.provenance import lineage, model_provenance
     from ledgerfed.data.tables.write import write_table
     from ledgerfed.protocol.replay.words import event_columns, namer
@@ -279,11 +290,20 @@ def _write_report(
     elif output.name.endswith((_PROVENANCE, _SIGNED)):
         output.write_bytes(model_provenance(report, history().blobs, names, _exported(report)))
     elif output.suffix.lower() in _PAGES:
-        output.write_bytes(_for_people(report, names, output.suffix.lower()))
+        output.write_bytes(_for_people(report, names, output.suffix.lower(), by))
     else:
         report.require_passed()
         hidden, planned = report.privacy is not None, report.study is not None
         write_table(output, event_columns(history().events, namer(names), hidden=hidden, planned=planned))
+
+
+def _author(directory: Path, names: Sequence[str]) -> str:
+    """Return the name of the member whose directory this is."""
+    from ledgerfed.node.runtime.health.standing import read_sight
+
+    index = None if (sight := read_sight(directory)) is None else sight.note.get("index")
+    is_member = isinstance(index, int) and 0 <= index < len(names)
+    return f"the member {names[index or 0]}" if is_member else "whoever holds the federation's directory"
 
 
 def _exported(report: AuditReport) -> Iterator[bytes] | None:
@@ -295,12 +315,12 @@ def _exported(report: AuditReport) -> Iterator[bytes] | None:
     return safetensors_pieces(found.basis, found.model, found.read, round_number=found.round)
 
 
-def _for_people(report: AuditReport, names: Sequence[str], ending: str) -> bytes:
+def _for_people(report: AuditReport, names: Sequence[str], ending: str, by: tuple[str, str]) -> bytes:
     """Return the report as a PDF if the `ending` is `.pdf`, else as a page."""
-    from ledgerfed.audit.page import report_page
+    from ledgerfed.audit.page import Authorship, report_page
     from ledgerfed.audit.pdf import pdf_of
 
-    page = report_page(report, names)
+    page = report_page(report, names, Authorship(by[0], datetime.now(UTC).date(), by[1]))
     return pdf_of(page) if ending == ".pdf" else page.encode()
 
 
@@ -395,7 +415,10 @@ def audit_report(
     genesis = require_founded(directory).genesis_transcript
     report = _verified(history, genesis, bundle, os.cpu_count() or 1, _progress())
     stamp, head = _stamped(bundle, time_stamp), history.head
-    _write_report(report, lambda: history, output, read_names(directory))
+    ended = f"--block {to_hex(head.hash)}" if history.proofs else f"--transcript {to_hex(head.transcript)}"
+    values, names = f"--genesis {to_hex(genesis)} {ended}", read_names(directory)
+    by = _author(directory, names), f"ledgerfed audit verify {bundle.name} {values}"
+    _write_report(report, lambda: history, output, names, by)
     if public_key is not None:
         from ledgerfed.audit.provenance import signed
         from ledgerfed.transport.tls import TlsKey
@@ -403,9 +426,8 @@ def audit_report(
         key = TlsKey(own_signer(directory))
         output.write_bytes(signed(output.read_bytes(), key))
         public_key.write_bytes(key.public_pem)
-    ended = f"--block {to_hex(head.hash)}" if history.proofs else f"--transcript {to_hex(head.transcript)}"
     teller = "any explorer of the chain" if history.proofs else "the contract, until the next transaction,"
-    check = f"ledgerfed audit verify {bundle} --genesis {to_hex(genesis)} {ended}"
+    check = f"ledgerfed audit verify {bundle} {values}"
     document = {"report": str(output), "bundle": str(bundle), "check": check, "trusted": report.trusted}
     document |= {key: value for key, value in report.document().items() if key in ("personal_data", "claims")}
     document |= {} if lacking is None else {"lacking": lacking}

@@ -45,7 +45,7 @@ def invite(
     from ledgerfed.node.runtime.members.inviting import invite_partners
     from ledgerfed.node.runtime.members.leaving import studies_of
     from ledgerfed.node.runtime.storage.task_files import task_name_in
-    from ledgerfed.protocol.task import STATISTICS
+    from ledgerfed.protocol.task import CONSORTIUM, STATISTICS
     from ledgerfed.transport.pins import split_pin
 
     invitations = invite_partners(
@@ -65,10 +65,12 @@ def invite(
                 f"such as successors. To stay in them, {name} restores a backup instead."
             )
     if not as_json:
-        is_study = task_name_in(directory, [file]) == STATISTICS
-        further = "" if is_study else ", and --modality for each further file, or else its own --client"
+        adds = {CONSORTIUM: "needs no table until it approves a study", STATISTICS: "adds its own table"}.get(
+            task_name_in(directory, [file]) or "",
+            "adds its own table, and --modality for each further file, or else its own --client",
+        )
         sys.stderr.write(
-            f"Send each partner its line; the partner adds its own table{further}. It must reach "
+            f"Send each partner its line; the partner {adds}. It must reach "
             f"{split_pin(invitations[names[0]].url)[0]}.\n"
         )
     emit({"invitations": lines, "leaves_studies": studies}, as_json=as_json, lines=lines.values())

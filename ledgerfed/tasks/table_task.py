@@ -31,7 +31,9 @@ def require_no_client(file: FounderFile) -> None:
 
 def require_table(federation: str, source: Source, client: OwnClient) -> None:
     """Raise ConfigurationError unless a member names its table, and no client."""
-    if not client.is_empty or not source.place:
+    if client.is_empty and not source.place:
+        raise ConfigurationError(f"{federation!r} reads a table at each member; name your table")
+    if not client.is_empty:
         raise ConfigurationError(
             f"{federation!r} trains no network; name your table, and leave out --client and its options"
         )

@@ -226,7 +226,7 @@ class PeerTracker:
     def note(self, index: int, size: int) -> None:
         known = self._of(index)
         if known.is_missed:
-            _log.warning("member %d answers again", index)
+            _log.warning("%s answers again", self.peers[index].name or f"member {index}")
         known.last, known.is_silent, known.is_missed = time.monotonic(), False, False
         known.messages += 1
         known.bytes += size
@@ -264,7 +264,8 @@ class PeerTracker:
             known.is_silent, silent = True, time.monotonic() - known.last
             if silent > SILENT_SECONDS and not known.is_missed:
                 known.is_missed = True
-                _log.warning("member %d has been silent for %.0f s; see `ledgerfed peers`", index, silent)
+                name = peer.name or f"member {index}"
+                _log.warning("%s has been silent for %.0f s; see `ledgerfed peers`", name, silent)
 
     def sights(self, linked: frozenset[str]) -> tuple[PeerStatus, ...]:
         """Return the status of the other members, by registry index; `linked` are direct neighbours."""

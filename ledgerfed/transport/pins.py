@@ -68,7 +68,9 @@ def proxy_for(url: str) -> str | None:
     from requests.utils import should_bypass_proxies
 
     parts = urlsplit(url)
-    if _is_loopback(parts.hostname or "") or should_bypass_proxies(url, None):
+    listed = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or ""
+    domains = ",".join(re.sub(r"^\*\.", ".", one.strip()) for one in listed.split(","))
+    if is_loopback(parts.hostname or "") or should_bypass_proxies(url, domains or None):
         return None
     named = getproxies()
     proxy = named.get(parts.scheme.replace("ws", "http")) or named.get("all")
@@ -231,7 +233,8 @@ def pin_in(certificate: bytes | None) -> str | None:
     return pin_of(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo))
 
 
-def _is_loopback(host: str) -> bool:
+def is_loopback(host: str) -> bool:
+    """Return whether a host name or address is this machine's own."""
     try:
         return ip_address(host).is_loopback
     except ValueError:

@@ -5,6 +5,7 @@ import csv
 import hashlib
 import json
 from dataclasses import replace
+from datetime import date
 from html.parser import HTMLParser
 from itertools import pairwise
 from xml.etree import ElementTree
@@ -17,7 +18,7 @@ from reportlab.graphics.shapes import String
 from support.chain.generated_blocks import on_a_chain
 
 from ledgerfed.audit.bundle import open_archive, write_bundle
-from ledgerfed.audit.page import report_page
+from ledgerfed.audit.page import Authorship, report_page
 from ledgerfed.audit.pdf import column_widths, drawing_of, pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance, opened, signed
 from ledgerfed.audit.report import FALLEN, NOT_COMPLETE, NOT_PINNED, Status
@@ -96,6 +97,18 @@ def test_trust_inputs_do_not_make_a_failed_report_trusted(bundle, walked):
     failed = verify_bundle(bundle, trust)
     assert not failed.trusted
     assert not failed.complete
+
+
+def test_the_page_says_who_supplied_the_trusted_values(report):
+    written = Authorship(
+        "the member <north>", date(2026, 1, 31), "ledgerfed audit verify a.zip --genesis 0x01"
+    )
+    page = report_page(replace(report, pinned=True, complete=True), written=written)
+    text = " ".join(" ".join(Tags(page).text).split())
+    assert "Every check holds if two values are right, which the author of this report supplied" in text
+    assert "holds if the author's values are right that this is the federation that the reader means" in text
+    assert "by the member <north> on 2026-01-31" in text
+    assert written.check in text
 
 
 def test_the_page_says_the_same_without_script_or_link(report):

@@ -25,6 +25,8 @@ GATHERING_SECONDS: Final = 15.0
 """A round counts as under way for so long after a leaf has come: too few members may have new data."""
 QUIET_PARTS: Final = 6
 """With shards, phases can be long: there the pause grows to this part of the time since anything happened."""
+FEW, MOST_CROWD = 8, 4
+"""All members ask one endpoint. With each FEW of them a node looks less often, up to MOST_CROWD times."""
 REST_AFTER, REST_SECONDS = 10.0, 10.0
 """A node that may rest does so when nothing has happened for a while. Then it polls so seldom: a round begins
 with a message, which wakes it."""
@@ -91,12 +93,17 @@ class PollSchedule:
         """Return the seconds until the next step is due, 0 if it is."""
         now = self._clock()
         if self._is_in_round(now):
-            between = WATCHING_PAUSE if self.is_watching else max(self._hurried, self._quiet())
+            between = (
+                WATCHING_PAUSE if self.is_watching else max(self._hurried * self._crowd(), self._quiet())
+            )
             return max(0.0, self._polled + min(between, self._poll) - now)
         if not self._has_unsent_data and self._has_new_data():
             return 0.0
         rest = self._polled + REST_SECONDS - now if self.is_resting else 0.0
-        return max(self._pace.pause(now), rest)
+        return max(self._pace.pause(now), rest, self._polled + (self._crowd() - 1) * self._poll - now)
+
+    def _crowd(self) -> int:
+        return min(max(1, len(self._agent.view.members) // FEW), MOST_CROWD)
 
     def _watch(self) -> None:
         """Have the chain wake the agent at the next block that may give it something to do."""
@@ -105,7 +112,7 @@ class PollSchedule:
         due = (
             view.end
             if agent.only_awaits_end()
-            else view.block + max(1, int(min(self._quiet(), self._poll) / block_seconds))
+            else view.block + max(self._crowd(), int(min(self._quiet(), self._poll) / block_seconds))
         )
         has_got_on = view.block != self._woken_after  # else the same block would wake it over and over
         self._watched = view.block

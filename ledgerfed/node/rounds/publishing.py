@@ -3,9 +3,9 @@
 Links lose messages only when they break, so a repeat is the exception. Rules:
 - a message is repeated when the node has learned nothing new of the round for a sixteenth of the shortest
   window, and then after twice as long, and so on, while its phase lasts;
-- news puts a repeat off to three sixteenths at most, from the start of the phase: members are awaited for four;
-- a leaf is put off by its receipt, and by no other news. An idle round has no end, so there a leaf is
-  repeated every quarter of the commit window;
+- news puts a repeat off to at most three sixteenths within a phase: members are awaited for four;
+- a leaf waits that long, unless only others' leaves have receipts. An idle round has no end, so there a leaf
+  is repeated every quarter of the commit window;
 - a peer that has started gets the messages of the phase at once, and alone;
 - a payload is never repeated: its opening names its hash, and who lacks it fetches it.
 """
@@ -154,6 +154,6 @@ class Publisher:
     def _is_overdue(self, key: str, sent: _Sent) -> bool:
         chain, since = self._chain, max(sent.block, self._news_in)
         if key == LEAF:
-            has_receipt = any(index == chain.index for _, index in self._inbox.notebook.receipts)
-            since = sent.latest if has_receipt else sent.block
+            receipted = {index for _, index in self._inbox.notebook.receipts}
+            since = since if receipted and chain.index not in receipted else sent.latest
         return chain.head >= min(since + sent.pause, sent.latest)

@@ -44,6 +44,7 @@ TICK_SECONDS = 0.2
 RESTING_TICK, RESTING_POLL = 1.0, 10.0
 """While it rests, a node asks the member's files, and calls `on_look`, only so often."""
 STALL_SECONDS = 60.0
+REMINDER_SECONDS: Final = 300.0
 _FATAL = (VerificationError, StoreError)
 _DOCUMENTED: Final = b"the documents of this round and of all before are here: "
 _UNRECORDED: Final = b"the documents of this round and of all before are here, but not its results: "
@@ -80,6 +81,7 @@ class NodeService:
     _called: tuple[int, float] = (-1, 0.0)
     _owes_call: bool = False
     on_step: Callable[[], None] = lambda: None
+    _told: tuple[object, float] = (None, 0.0)
 
     @cached_property
     def _shards(self) -> KeptShards:
@@ -142,8 +144,11 @@ class NodeService:
         return True
 
     def _wait_out(self, kind: str, error: LedgerFedError) -> None:
-        """Report a failure, and pause twice as long as after the last one."""
-        self.agent.node.reporter.report(kind, str(error))
+        """Report a failure, or remind of one that lasts, and pause twice as long as after the last one."""
+        said, now = (kind, str(error)), self.clock()
+        if not self._failures or said != self._told[0] or now - self._told[1] >= REMINDER_SECONDS:
+            self._told = said, now
+            self.agent.node.reporter.report(*said)
         self.on_failure(error)
         self.stop.wait(min(self.poll_seconds * 2**self._failures, MAX_PAUSE))
         self._failures = min(self._failures + 1, 16)

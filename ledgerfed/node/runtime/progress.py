@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol
 
+from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.released import keep_released
 
 if TYPE_CHECKING:
@@ -76,7 +77,10 @@ def tell_privacy(tell: Reporter, config: FederationConfig) -> None:
     """Say once who learns what of this member's updates."""
     from ledgerfed.membership.secure_settings import mode_of, promises
 
-    tell.once("privacy", f"privacy is {'; '.join(promises(config))}", privacy=mode_of(config.privacy))
+    said = f"privacy is {'; '.join(promises(config))}"
+    if config.task_name == CONSORTIUM:
+        said = "nothing runs on your data until you approve a study; each study states its own privacy"
+    tell.once("privacy", said, privacy=mode_of(config.privacy))
 
 
 def tell_caveats(tell: Reporter, config: FederationConfig) -> None:

@@ -25,6 +25,7 @@ from typing import Any, Final
 from ledgerfed.display.text import visible
 from ledgerfed.errors import ConfigurationError, shown_url, without_secrets
 from ledgerfed.membership.tracking_uri import OFF, checked_tracking_uri, resolved_tracking_uri
+from ledgerfed.transport.pins import proxy_for
 
 NEEDS_MLFLOW: Final = "tracking needs MLflow; install ledgerfed with the extra `mlflow`, or leave mlflow out"
 MOST_WAITING: Final = 10_000
@@ -138,7 +139,7 @@ class Tracker:
         try:
             lines = [request]
             if self._process is None or self._process.poll() is not None:
-                self._process = _started()
+                self._process = _started(self._uri)
                 lines.insert(0, {"uri": self._uri, "experiment": self._experiment})
             assert self._process.stdin is not None
             assert self._process.stdout is not None
@@ -152,9 +153,11 @@ class Tracker:
         return failure
 
 
-def _started() -> subprocess.Popen[bytes]:
+def _started(uri: str) -> subprocess.Popen[bytes]:
     """Start the process; MLflow's own retries take minutes, during which nobody would hear of a failure."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("LEDGERFED_")}
+    if uri.startswith(("http://", "https://")) and proxy_for(uri) is None:
+        inherited = {name: value for name, value in inherited.items() if not name.lower().endswith("_proxy")}
     return subprocess.Popen(
         [sys.executable, "-P", "-m", f"{__package__}.mlflow_main"],
         stdin=subprocess.PIPE,

@@ -5,6 +5,7 @@ A line names hosts and ports only: the proxy's URL may hold a password, and its 
 
 from __future__ import annotations
 
+import re
 import socket
 import ssl
 from dataclasses import dataclass
@@ -13,7 +14,13 @@ from errno import ECONNREFUSED
 from http import HTTPStatus
 from typing import Final
 
-from websockets.exceptions import ConnectionClosed, InvalidProxyStatus, InvalidStatus, ProxyError
+from websockets.exceptions import (
+    ConnectionClosed,
+    InvalidProxyMessage,
+    InvalidProxyStatus,
+    InvalidStatus,
+    ProxyError,
+)
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.transport.tunnel.address import JOIN_ENDPOINT
@@ -28,6 +35,7 @@ class Cause(StrEnum):
     NO_ANSWER = "no-answer"
     PROXY_UNREACHABLE = "proxy-unreachable"
     PROXY_PASSWORD = "proxy-password"
+    PROXY_LOGIN = "proxy-login"
     PROXY_FORBIDS = "proxy-forbids"
     PROXY_CANNOT_CONNECT = "proxy-cannot-connect"
     NO_WEBSOCKETS = "no-websockets"
@@ -55,6 +63,8 @@ _LINES: Final = {
     "{place} in no_proxy",
     Cause.PROXY_PASSWORD: "the proxy {proxy} wants a user and password, or other ones (407); write them "
     "into https_proxy as USER:PASSWORD@HOST:PORT. Only Basic authentication works",
+    Cause.PROXY_LOGIN: "the proxy {proxy} wants a login on a web page ({detail}); ask who runs it to let "
+    "this machine reach {place} without one, or with a user and password in https_proxy",
     Cause.PROXY_FORBIDS: "the connection to {place} is forbidden{through} (403); ask who runs the proxy to "
     "allow that host and port",
     Cause.PROXY_CANNOT_CONNECT: "{place} cannot be reached{through} ({detail}); its node must run, and the "
@@ -91,6 +101,8 @@ _REFUSALS: Final[dict[int, Cause]] = {
     Refusal.OTHER_KEY: Cause.WRONG_PIN,
     Refusal.TOO_MANY: Cause.TOO_MANY,
 }
+_BARE_STATUS: Final = re.compile(r"status line: HTTP/1\.[01] ([345]\d\d)$")
+"""How websockets refuses an answer without a reason phrase."""
 _UNKNOWN_ISSUER: Final = (2, 18, 19, 20, 21)
 """OpenSSL's codes for a chain of certificates that ends at no trusted one."""
 
@@ -130,6 +142,8 @@ class Route:
         match error:
             case InvalidProxyStatus():
                 return self._answered(error.response.status_code, is_connected=False)
+            case InvalidProxyMessage() if bare := _BARE_STATUS.search(str(error.__cause__)):
+                return self._answered(int(bare[1]), is_connected=False)
             case InvalidStatus() if "ERR_SECURE_CONNECT_FAIL" in str(error.response.headers):  # squid's
                 return self.failure(Cause.SELF_SIGNED)
             case InvalidStatus():
@@ -166,6 +180,8 @@ class Route:
         """Explain the status of CONNECT, or of the request for a WebSocket; a proxy may give either."""
         if status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             cause = Cause.PROXY_PASSWORD
+        elif HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST and not is_connected:
+            cause = Cause.PROXY_LOGIN
         elif status == HTTPStatus.FORBIDDEN:
             cause = Cause.PROXY_FORBIDS
         elif status == HTTPStatus.UPGRADE_REQUIRED:

@@ -79,6 +79,10 @@ class _Connect(connect):
 class Dialled(Outer, ClientConnection):
     """A WebSocket to a one port."""
 
+    def connection_lost(self, exc: Exception | None) -> None:
+        if hasattr(self, "transport"):  # else a proxy has cut the handshake, which the dial reports
+            super().connection_lost(exc)
+
 
 class _Unverified(Dialled):
     """A connection whose certificate no authority has been asked about."""

@@ -14,7 +14,7 @@ from support.federations.founding_settings import DECISIONS
 from support.transport.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.consensus.history import held_openings
-from ledgerfed.errors import ConfigurationError, VerificationError
+from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import AddressBook, FederationFile, write_federation_file
@@ -169,6 +169,17 @@ def test_a_chain_that_stands_still_is_reported_once_a_minute(new_world: Callable
     stalls = [p for p in told if p.step == "stall"]
     assert 2 <= len(stalls) <= 3
     assert "a development chain needs a block time" in stalls[0].detail
+
+
+def test_a_chain_that_stays_away_is_told_once_and_then_every_five_minutes(new_world: Callable) -> None:
+    world = new_world()
+    world.start(0)
+    told: list[Progress] = []
+    service = _service(world, 0, told, clock=iter(range(0, 700, 2)).__next__)
+    service.stop.set()  # no pauses
+    for _ in range(350):
+        service._wait_out("chain away", NotFoundError("the chain does not answer"))
+    assert [one.step for one in told] == ["chain away"] * 3
 
 
 def test_a_federation_file_that_is_damaged_meanwhile_is_told_once(tmp_path: Path) -> None:

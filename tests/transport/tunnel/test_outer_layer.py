@@ -46,14 +46,16 @@ def _no_names(monkeypatch):
 
 
 @contextmanager
-def proxy(status):
+def proxy(status, reason=b" No"):
     """Yield the port of a proxy that answers every CONNECT with a status, and the requests that it got."""
     asked = []
 
     class Handler(StreamRequestHandler):
         def handle(self):
             asked.append(b"".join(iter(self.rfile.readline, b"\r\n")))
-            self.wfile.write(b"HTTP/1.1 %d No\r\nContent-Length: 0\r\n\r\n" % status)
+            self.wfile.write(b"HTTP/1.1 %d%s\r\nContent-Length: 0\r\n\r\n" % (status, reason))
+            if status == 200:
+                self.rfile.read(1)  # TLS begins
 
     with ThreadingTCPServer(("127.0.0.1", 0), Handler) as server:
         Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()
@@ -88,11 +90,23 @@ def test_a_proxy_gets_the_password_and_no_message_has_it(monkeypatch, status, ca
     assert "cret" not in str(errors[0])
 
 
+@pytest.mark.parametrize(
+    ("status", "reason", "cause"),
+    [(407, b"", Cause.PROXY_PASSWORD), (302, b" Found", Cause.PROXY_LOGIN), (200, b" OK", Cause.CUT)],
+)
+def test_an_odd_answer_of_a_proxy_gets_its_line_and_no_traceback(monkeypatch, caplog, status, reason, cause):
+    with proxy(status, reason) as (number, _):
+        monkeypatch.setenv("https_proxy", f"http://127.0.0.1:{number}")
+        assert failure(FAR).cause is cause
+    assert not [record for record in caplog.records if record.exc_info]
+
+
 def test_no_proxy_is_obeyed_and_a_missing_proxy_is_named(monkeypatch):
     monkeypatch.setenv("https_proxy", f"127.0.0.1:{reserved_port()}")
     assert failure(FAR).cause is Cause.PROXY_UNREACHABLE
-    monkeypatch.setenv("no_proxy", ".invalid")
-    assert failure(FAR).cause is Cause.NAME_NOT_FOUND
+    for listed in (".invalid", "other.example, *.invalid"):
+        monkeypatch.setenv("no_proxy", listed)
+        assert failure(FAR).cause is Cause.NAME_NOT_FOUND
 
 
 @pytest.mark.parametrize(

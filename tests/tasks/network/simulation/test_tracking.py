@@ -123,3 +123,14 @@ class TestWithMlflow:
             fed = simulated(f"http://127.0.0.1:{silent.getsockname()[1]}")
         assert len(fed.manifests()) == 2
         assert "lacks metrics from round 1 on" in "".join(fed.notes)
+
+
+@pytest.mark.parametrize(
+    ("uri", "is_proxied"), [("http://127.0.0.1:5000", False), ("http://far.example", True)]
+)
+def test_the_token_of_a_tracker_on_loopback_goes_to_no_proxy(monkeypatch, uri, is_proxied):
+    for name in ("no_proxy", "NO_PROXY"):
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
+    monkeypatch.setattr(tracking.subprocess, "Popen", lambda *_, env, **__: env)
+    assert ("http_proxy" in tracking._started(uri)) == is_proxied
