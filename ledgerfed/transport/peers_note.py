@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Mapping
-from dataclasses import asdict
+from dataclasses import fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -14,6 +14,7 @@ from ledgerfed.transport.peer_tracker import SILENT_SECONDS
 
 if TYPE_CHECKING:
     from ledgerfed.transport.node_transport import NodeTransport
+    from ledgerfed.transport.peer_tracker import PeerStatus
 
 FILE: Final = "peers.json"
 NOTE_SECONDS: Final = 5.0
@@ -46,10 +47,14 @@ class PeersNote:
         if self.is_due() or said != self._said:
             self._written, self._said = time.monotonic(), said
             if transport is not None:
-                self._seen = {"url": transport.url, "peers": [asdict(sight) for sight in transport.sights()]}
+                self._seen = {"url": transport.url, "peers": [*map(_plain, transport.sights())]}
                 self._seen = {**self._seen, "link_failures": transport.link_failures()}
             document = {"at": int(time.time()), **self._seen, **said, **(besides or {})}
-            write_whole(self._path, json.dumps(document, indent=1).encode())
+            write_whole(self._path, json.dumps(document).encode())
+
+
+def _plain(sight: PeerStatus) -> dict[str, object]:
+    return {one.name: getattr(sight, one.name) for one in fields(sight)}
 
 
 def read_note(home: Path) -> tuple[int, dict[str, Any]]:

@@ -247,7 +247,8 @@ class ZenohTransport(NodeTransport):
                 yield self._authentic(reply, digest, protocol)
         in_time = time.monotonic() - asked < seconds
         self._peers.note_answers(receiver, in_time=in_time)
-        if not in_time:
+        is_crowd = receiver == EVERYONE and len(self._peers.peers) > FEW  # it would add to an overload
+        if not in_time and not is_crowd:
             self._greet(receiver)  # who was only slow is heard again at once
 
     def _authentic(self, reply: zenoh.Reply, digest: bytes, protocol: str) -> tuple[int, bytes]:

@@ -109,7 +109,9 @@ class StudyRecord:
         if self.start is None:
             said = (one.answer.stance for one in self.answers if one.answer.author == self.proposal.author)
             return Stage.WITHDRAWN if Stance.DECLINE in said else Stage.PROPOSED
-        return Stage.CLOSED if self.is_closed_here or self.closing.is_met(self.closers) else Stage.STARTED
+        has_votes = any(one.answer.stance is not Stance.APPROVE for one in self.answers)  # asked at each poll
+        is_closed = self.is_closed_here or (has_votes and self.closing.is_met(self.closers))
+        return Stage.CLOSED if is_closed else Stage.STARTED
 
     def newest(self, member: bytes) -> SignedAnswer | None:
         """Return a member's answer that holds; a vote to close a study that has started is none."""

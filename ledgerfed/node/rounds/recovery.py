@@ -52,6 +52,9 @@ if TYPE_CHECKING:
     from ledgerfed.store.journal import Restored
     from ledgerfed.transport import InProcessTransport
 
+CROWD = 8
+"""Every member answers, and all start together: each CROWD of them put four blocks between two questions."""
+
 
 class Recovery:
     """Finds out what the node's key has signed in this round, from its journal and its peers.
@@ -80,6 +83,7 @@ class Recovery:
         self._witnesses = witnesses
         self.sits_out = False
         self._asked_in: int | None = None
+        self._last_asked_in = 0
         self._unsure_in: bytes | None = None
         self._restored: Restored | None = None
         self._transport.serve(self._chain.index, WORD, self._show)
@@ -175,7 +179,10 @@ class Recovery:
 
     def _have_peers_answered(self) -> bool:
         """Ask all others what this key has signed; return whether enough validators have answered."""
-        question = self._chain.view.transcript
+        question, others = self._chain.view.transcript, len(self._chain.view.members) - 1
+        if self._asked_in is not None and 0 <= self._chain.head - self._last_asked_in < 4 * (others // CROWD):
+            return False
+        self._last_asked_in = self._chain.head
         answered = {
             peer
             for peer, answer in self._transport.request_all(WORD, question, self._chain.index)
