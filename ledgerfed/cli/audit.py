@@ -414,9 +414,8 @@ def audit_report(
     history, lacking = read_held(directory, rpc, earlier or ())
     genesis = require_founded(directory).genesis_transcript
     report = _verified(history, genesis, bundle, os.cpu_count() or 1, _progress())
-    stamp, head = _stamped(bundle, time_stamp), history.head
-    ended = f"--block {to_hex(head.hash)}" if history.proofs else f"--transcript {to_hex(head.transcript)}"
-    values, names = f"--genesis {to_hex(genesis)} {ended}", read_names(directory)
+    stamp = _stamped(bundle, time_stamp)
+    values, names = _trusted_flags(genesis, history), read_names(directory)
     by = _author(directory, names), f"ledgerfed audit verify {bundle.name} {values}"
     _write_report(report, lambda: history, output, names, by)
     if public_key is not None:
@@ -489,8 +488,17 @@ def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -
     from ledgerfed.store.names import read_names
 
     history, _ = read_stored(connect(url, file), store, file)
-    report = _verified(history, file.genesis_transcript, _own_place(store.directory, history), workers=1)
-    return _for_people(report, read_names(store.directory), f".{ending}")
+    bundle, names = _own_place(store.directory, history), read_names(store.directory)
+    report = _verified(history, file.genesis_transcript, bundle, workers=1)
+    check = f"ledgerfed audit verify {bundle.name} {_trusted_flags(file.genesis_transcript, history)}"
+    return _for_people(report, names, f".{ending}", (_author(store.directory, names), check))
+
+
+def _trusted_flags(genesis: bytes, history: FederationHistory) -> str:
+    """Return the options of `audit verify` that tie a bundle to the beginning and the end of this history."""
+    head = history.head
+    ended = f"--block {to_hex(head.hash)}" if history.proofs else f"--transcript {to_hex(head.transcript)}"
+    return f"--genesis {to_hex(genesis)} {ended}"
 
 
 def _cut_words(lacking: int | None) -> list[str]:

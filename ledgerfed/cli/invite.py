@@ -66,7 +66,7 @@ def invite(
             )
     if not as_json:
         adds = {CONSORTIUM: "needs no table until it approves a study", STATISTICS: "adds its own table"}.get(
-            task_name_in(directory, [file]) or "",
+            str(task_name_in(directory, [file])),
             "adds its own table, and --modality for each further file, or else its own --client",
         )
         sys.stderr.write(

@@ -12,6 +12,7 @@ Links lose messages only when they break, so a repeat is the exception. Rules:
 
 from __future__ import annotations
 
+from collections.abc import Sized
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
@@ -116,7 +117,7 @@ class Publisher:
     def repeat_if_asked(self) -> None:
         """Make every message due for the peers of `repeat_for`, and note whether the round has got on."""
         notebook, head = self._inbox.notebook, self._chain.head
-        pieces = notebook.leaves, notebook.openings, notebook.commitments, notebook.reveals
+        pieces: tuple[Sized, ...] = notebook.leaves, notebook.openings, notebook.commitments, notebook.reveals
         known = (*map(len, pieces), len(notebook.certificates), len(self._inbox.proposals))
         if (known, self._chain.view.transcript) != self._known:
             self._known, self._news_in = (known, self._chain.view.transcript), head
