@@ -1,12 +1,13 @@
 """Runs `ledgerfed` and counts the messages of studies; `traffic.py` starts it in place of the command.
 
 A message that arrives is a repeat if the node has had the same one from the same sender. SIGUSR1 writes the
-counts to `counts.json` in the node's directory.
+counts to `counts.json` in the node's directory. BLOCK_SECONDS in the environment slows the founder's chain.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import signal
 import sys
 from collections import Counter
@@ -15,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.cli import main
+from ledgerfed.node.runtime.chain import hosting
 from ledgerfed.transport.in_process import InProcessTransport, Message
 from ledgerfed.transport.study_transport import StudyTransport
 
@@ -50,5 +52,7 @@ def _write(*_: object) -> None:
 if __name__ == "__main__":
     StudyTransport._deliver = _deliver
     InProcessTransport.request = _answering(InProcessTransport.request)
+    if seconds := os.environ.get("BLOCK_SECONDS"):
+        hosting.BLOCK_SECONDS = dict.fromkeys(hosting.BLOCK_SECONDS, float(seconds))
     signal.signal(signal.SIGUSR1, _write)
     main()
