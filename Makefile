@@ -13,6 +13,7 @@ CI_RECORD := build/test-ci.jsonl
 # `make test-changed` compares with this commit.
 BASE ?= HEAD
 CLIENTS := tests/clients/node_modules/.package-lock.json
+HARDHAT := tests/hardhat/node_modules/.package-lock.json
 PROGRAMS := $(VENV)/programs/installed
 BROWSER := $(VENV)/browser/installed
 API_CLIENTS := $(VENV)/api-clients/installed
@@ -82,7 +83,7 @@ ci-with-torch:
 		$$(grep -rl --include 'test_*.py' mark.torch tests)
 
 # The same command goes on after a stop or a failure. The run after a complete one begins anew.
-test-all: system-programs lint analyse docs $(CLIENTS) $(BROWSER) $(API_CLIENTS) $(FLOWER)/installed
+test-all: system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(API_CLIENTS) $(FLOWER)/installed
 	$(ON_DISK) $(PYTEST) -n 2 -m "not torch" --hypothesis-profile "more examples" --continue-from=$(RECORD)
 	mv $(RECORD) $(RECORD).complete
 
@@ -282,9 +283,9 @@ $(PROGRAMS) $(BROWSER): $(VENV)/%/installed: requirements/%.txt $(VENV)/installe
 	$(BIN)/python scripts/install_programs.py $< $(@D)
 	@touch $@
 
-# anvil, cast, viem and ethers. No package's own scripts are run.
-$(CLIENTS): tests/clients/package-lock.json $(PROGRAMS)
-	PATH="$(abspath $(VENV)/programs/bin):$$PATH" npm ci --prefix tests/clients --ignore-scripts --no-audit \
+# anvil, cast, viem and ethers; Hardhat. No package's own scripts are run.
+$(CLIENTS) $(HARDHAT): tests/%/node_modules/.package-lock.json: tests/%/package-lock.json $(PROGRAMS)
+	PATH="$(abspath $(VENV)/programs/bin):$$PATH" npm ci --prefix tests/$* --ignore-scripts --no-audit \
 		--no-fund --loglevel error
 	@touch $@
 

@@ -3640,10 +3640,12 @@ def check_charter(config, chain, charter, later):
     approvals = [signed_part(one, "answer", "study answer", proposal) for one in charter["approvals"]]
     members, invited = [one["author"] for one in approvals], proposal["invited"]
     same("what the founding members said", {one["stance"] for one in approvals} == {"approve"}, True)
-    same("the founding members", members, [one for one in dict.fromkeys(invited) if one in members])
+    guests = sorted({*members} - {*invited})
+    same("the founding members", members, [one for one in dict.fromkeys(invited) if one in members] + guests)
+    need(all({*guests} <= {*one.get("invites", ())} for one in approvals), "not all have invited a guest")
     same("the first member, who must be the proposer", members[0], invited[0])
-    least = max(one["least"] for one in (proposal, *approvals))
-    need(enough(members, invited, least), f"the study was approved for {least} members or more")
+    least = max(max(one["least"], 0 if one.get("lowers") else proposal["least"]) for one in approvals)
+    need(enough(members, invited + guests, least), f"the study was approved for {least} members or more")
     registered = [event for event in events if event["name"] == "MemberRegistered"]
     same("the first registry", [event["member"] for event in registered if not event["epoch"]], members)
     about = [chain["chain_id"], config["name"], task_name_of(config)]

@@ -84,6 +84,7 @@ def create_app(settings: Settings) -> FastAPI:
     app.state.balances = None  # the same: addresses -> what each owns, in wei
     app.state.observe = None  # the same: hash of a transaction -> what it did, its gas and who paid
     app.state.report = None  # who follows the chain can write one: kind of file -> its bytes
+    app.state.answer = None  # a running node can sign one: `pages.answering.Answerer`
     app.state.risks = OwnRisks(settings.workspace)
     app.state.desk = Desk(settings, store, open_cursor_key(settings.workspace / "cursor.key"))
     return app

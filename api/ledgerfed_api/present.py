@@ -43,6 +43,8 @@ TASKS: Final = {
 }
 """The value of the field `task` for each built-in task."""
 
+Named = Callable[[int], str | None]
+
 
 def federation(view: View) -> schemas.Federation:
     """Return a federation with what is known of it."""
@@ -84,7 +86,17 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
     decided = view.decided(found)
     if decided is None:
         nothing: dict[str, Any] = dict.fromkeys(
-            ("admitted", "rejected", "drift", "stabilised", "aggregation", "scorers", "fit", "sum")
+            (
+                "admitted",
+                "admitted_members",
+                "rejected",
+                "drift",
+                "stabilised",
+                "aggregation",
+                "scorers",
+                "fit",
+                "sum",
+            )
         )
         return schemas.Round(**_round_fields(view, found), **nothing, fallen=fell)
     opened, is_weighed = sum_of(view, found), not (decided.fit or decided.sums)
@@ -92,11 +104,14 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
     return schemas.Round(
         **_round_fields(view, found),
         admitted=[v.index for v in decided.verdicts if v.admitted],
-        rejected=[_rejection(v) for v in decided.verdicts if v.is_left_out],
+        admitted_members=[view.name(v.index) for v in decided.verdicts if v.admitted],
+        rejected=[_rejection(v, view.name(v.index)) for v in decided.verdicts if v.is_left_out],
         drift=schemas.Drift(**decided.drift.document()) if is_weighed and has_drift else None,
         stabilised=decided.stabilised,
         aggregation=_aggregation(decided.aggregation.document()) if is_weighed else None,
-        scorers=[schemas.Scorer(**scorer.document()) for scorer in decided.scorers],
+        scorers=[
+            schemas.Scorer(**scorer.document(), member=view.name(scorer.index)) for scorer in decided.scorers
+        ],
         fallen=fell,
         fit=_fit(decided.fit.document()) if decided.fit else None,
         sum=schemas.Sum(**asdict(opened)) if opened else None,
@@ -108,10 +123,14 @@ def verdict_of(reason: Reason) -> schemas.Verdict:
     return "rejected" if is_refusal(reason) else cast(schemas.Verdict, conduct_of(reason))
 
 
-def _rejection(found: Verdict) -> schemas.Rejection:
+def _rejection(found: Verdict, member: str | None) -> schemas.Rejection:
     reason = found.reason
     return schemas.Rejection(
-        node=found.index, reason=reason, verdict=verdict_of(reason), standing=conduct_of(reason)
+        node=found.index,
+        member=member,
+        reason=reason,
+        verdict=verdict_of(reason),
+        standing=conduct_of(reason),
     )
 
 
@@ -151,7 +170,7 @@ def challenge_window(view: View, found: RoundRecord) -> schemas.ChallengeWindow 
     return schemas.ChallengeWindow(until=last, open=view.reached is not None and view.reached.number < last)
 
 
-def update(evidence: RoundEvidence, verdict: Verdict) -> schemas.Update:
+def update(evidence: RoundEvidence, verdict: Verdict, name: Named = lambda _: None) -> schemas.Update:
     """Return one node's update and verdict."""
     node = verdict.index
     sealed = next((item for item in evidence.leaves if item.index == node), None)
@@ -159,6 +178,7 @@ def update(evidence: RoundEvidence, verdict: Verdict) -> schemas.Update:
     leaf = forced or sealed
     return schemas.Update(
         node=node,
+        member=name(node),
         leaf=None if leaf is None else to_hex(leaf.leaf),
         forced=forced is not None,
         deadline=None if sealed is None else sealed.deadline,
@@ -187,13 +207,14 @@ def score_fields(verdict: Verdict | None) -> dict[str, Any]:
     }
 
 
-def score_vectors(evidence: RoundEvidence) -> list[schemas.ScoreVector]:
+def score_vectors(evidence: RoundEvidence, name: Named = lambda _: None) -> list[schemas.ScoreVector]:
     """Return the validators' scores, sentinels by name."""
     names: dict[int, schemas.Sentinel] = {NOT_HELD: "NOT_HELD", GATED: "GATED"}
     revealed = {reveal.index: reveal for reveal in evidence.reveals}
     return [
         schemas.ScoreVector(
             validator=said.index,
+            member=name(said.index),
             commitment=to_hex(said.commitment),
             signature=to_hex(said.signature),
             salt=to_hex(revealed[said.index].salt) if said.index in revealed else None,

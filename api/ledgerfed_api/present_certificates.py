@@ -31,7 +31,12 @@ def certificate(
         digest=to_hex(certificate_digest(view.record.federation, found.number, done.transcript)),
         quorum=epoch.quorum,
         signatures=[
-            Signed(validator=node, address=to_hex(epoch.members[node]), signature=to_hex(signature))
+            Signed(
+                validator=node,
+                member=view.name(node),
+                address=to_hex(epoch.members[node]),
+                signature=to_hex(signature),
+            )
             for node, signature in signed
         ],
     )

@@ -5,13 +5,14 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from urllib.parse import quote
 
 from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.studies.waiting import Wait
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of
-from ledgerfed.protocol.charter import Answer, Stance
+from ledgerfed.protocol.charter import LAST_TIME, Answer, Stance
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import RISK
@@ -25,6 +26,7 @@ from ledgerfed_api.study_schemas import (
     StudyEvent,
     StudyItem,
     StudyLinks,
+    StudyWait,
 )
 
 
@@ -52,6 +54,7 @@ def study_item(study: ListedStudy) -> StudyItem:
         detail=summary.detail,
         part=summary.part,
         waits=summary.waits,
+        wait=None if summary.wait is None else _wait(summary.wait),
         concerns=[Check(name=c.kind, ok=not c.stops, detail=c.what, remedy=c.remedy) for c in study.concerns],
         proposer=summary.proposer,
         proposed_at=None if summary.proposed_at is None else _time(summary.proposed_at),
@@ -64,6 +67,11 @@ def study_item(study: ListedStudy) -> StudyItem:
         last_round=summary.last_round,
         links=_links(study),
     )
+
+
+def _wait(wait: Wait) -> StudyWait:
+    said = {key: getattr(wait, key) for key in ("awaits", "at_deadline", "command", "does")}
+    return StudyWait(awaited=[*wait.awaited], until=_time(min(wait.until, LAST_TIME)), **said)
 
 
 def study_events(record: StudyRecord | None, names: Mapping[bytes, str]) -> list[StudyEvent]:
@@ -92,15 +100,18 @@ def study_events(record: StudyRecord | None, names: Mapping[bytes, str]) -> list
 
     did = f"proposed the study to {', '.join(map(name, proposal.invited[1:]))}"
     events = [event("propose", proposal.author, proposal.time, proposal.hash(), did)]
-    answers = [signed.answer for signed in record.answers]
-    answers.sort(key=lambda one: (one.time, proposal.invited.index(one.author), one.number))
+    answers, places = (
+        [signed.answer for signed in record.answers],
+        {one: k for k, one in enumerate(record.invited)},
+    )
+    answers.sort(key=lambda one: (one.time, places.get(one.author, 0), one.number))
     for one in answers:
         exposed = f", and accepted exposing {', '.join(map(name, one.exposes))}" * bool(one.exposes)
-        did = _deed(record, one) + exposed
+        did = _deed(record, one, name) + exposed
         events.append(event(one.stance.value, one.author, one.time, one.hash(), did, one.reason))
     if record.start is not None:
         start, did = record.start.start, f"started the study with {', '.join(map(name, record.founders))}"
-        started = event("start", proposal.author, start.time, start.hash(), did)
+        started = event("start", record.start.author(proposal), start.time, start.hash(), did)
         before = [k for k, one in enumerate(events) if one.in_charter or one.time <= started.time]
         events.insert(before[-1] + 1, started)  # after its approvals, whatever the signers' clocks say
     return events
@@ -112,10 +123,15 @@ def study_disclosure(record: StudyRecord | None) -> list[DisclosureSection]:
     return [DisclosureSection(key=one.key, title=one.title, lines=[*one.lines]) for one in sections]
 
 
-def _deed(record: StudyRecord, answer: Answer) -> str:
+def _deed(record: StudyRecord, answer: Answer, name: Callable[[bytes], str]) -> str:
     match answer.stance:
         case Stance.APPROVE:
-            return "approved"
+            guests = ", ".join(name(one) for one in answer.invites if one != answer.author)
+            return (
+                "approved"
+                + f" for {answer.least} members or more" * answer.lowers
+                + f", with {guests}" * bool(guests)
+            )
         case Stance.DECLINE:
             return "declined"
         case Stance.LEAVE:

@@ -126,6 +126,7 @@ class ResultList(Page):
     awaited: list[int] | None = Field(
         description="The members for whom the next sum waits; null if no running node is here to tell"
     )
+    awaited_members: list[str | None] | None = Field(description="Their names, in the same order")
     members: list[MemberSize]
     notes: list[str]
     items: list[Result]

@@ -39,6 +39,9 @@ def replaced_by(name: str) -> Any:
     return Field(description=f"Deprecated: use `{name}`", json_schema_extra={"deprecated": True})
 
 
+Name = Annotated[str | None, Field(description="The member's name; null where nobody has told it here")]
+
+
 class Schema(BaseModel):
     """Values that do not change and hold nothing unnamed."""
 
@@ -315,6 +318,7 @@ class RoundList(Page):
 
 class Rejection(Schema):
     node: int
+    member: Name
     reason: str = Field(examples=["V7:outlier"])
     verdict: Verdict = Field(description=_VERDICT)
     standing: Conduct = Field(description=_STANDING)
@@ -341,6 +345,7 @@ class Scorer(Schema):
     """What a round found about one committee member's scores, or its receipts if updates are hidden."""
 
     index: int
+    member: Name
     conduct: Literal["heard", "absent", "unrevealed", "outlier", "collusion", "proven-fault"]
     voice: int = Field(description="How often each of its scores stands among those heard")
     deviation: int | None = Field(description="Q16 distance from the medians; null where nothing was scored")
@@ -433,6 +438,7 @@ class Round(RoundSummary):
     admitted: list[int] | None = Field(
         description="Indices of the nodes whose update was admitted; null until the documents are here"
     )
+    admitted_members: list[Name] | None = Field(description="Their names, in the same order")
     rejected: list[Rejection] | None
     drift: Drift | None = Field(
         description="Null until the documents are here, for risks and networks, and if updates are hidden"
@@ -470,6 +476,7 @@ class Update(Schema):
     """One node in one round: what it committed to, what came of it, and why."""
 
     node: int
+    member: Name
     leaf: Hash | None = Field(description="Null when the node committed to nothing")
     forced: bool
     deadline: int | None = Field(description="Block after which the signed leaf was void")
@@ -508,6 +515,7 @@ class ScoreVector(Schema):
     """A validator's commitment and, when it was revealed, its scores by registry position."""
 
     validator: int
+    member: Name
     commitment: Hash
     signature: Signature
     salt: Hash | None
@@ -531,6 +539,7 @@ class ScoreList(Page):
 
 class Signed(Schema):
     validator: int
+    member: Name
     address: Address
     signature: Signature
 
@@ -702,6 +711,7 @@ class Reputation(Schema):
 
 class ReputationList(Page):
     node: int
+    member: Name
     items: list[Reputation]
 
 

@@ -53,6 +53,17 @@ class StudyLinks(Schema):
     report: str | None = Field(description="Only on the member's machine")
 
 
+class StudyWait(Schema):
+    """For whom a study waits, and its way out."""
+
+    awaits: str = Field(description="As in the manual's table of states", examples=["answers", "first sum"])
+    awaited: list[str]
+    until: Time
+    at_deadline: str = Field(description="What follows then")
+    command: str = Field(description="This site's next command")
+    does: str = Field(description="What that command does")
+
+
 class StudyItem(Schema):
     """A study as this site knows it. One that `is_root` runs on the federation's own contract."""
 
@@ -65,6 +76,7 @@ class StudyItem(Schema):
     detail: str = Field(description="The state in words")
     part: str | None = Field(description=f"This site's: {_PART}")
     waits: str | None = Field(description="The command that this site should run, if any")
+    wait: StudyWait | None = Field(description="Null unless it waits for a member")
     concerns: list[Check] = Field(description="What holds its rounds up at this site, or waits for somebody")
     proposer: str | None
     proposed_at: Time | None

@@ -23,7 +23,7 @@ from ledgerfed.audit.approved import require_as_approved
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.round_checks import blob, same
 from ledgerfed.errors import VerificationError
-from ledgerfed.protocol.charter import Answer, Charter, SignedAnswer, Stance
+from ledgerfed.protocol.charter import Answer, Charter, SignedAnswer, Stance, StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
@@ -77,13 +77,16 @@ class CharterSummary:
         proposed = Act(0, "proposed", proposal.time, f"for {proposal.least} members or more")
         answers = *(one.answer for one in self.charter.approvals), *sorted(self.later, key=lambda a: a.time)
         return proposed, *(
-            Act(members.index(one.author), _DID[one.stance], one.time, _detail(one, proposal.least))
+            Act(members.index(one.author), _DID[one.stance], one.time, _detail(one, proposal))
             for one in answers
         )
 
     def remarks(self, name: Callable[[int], str]) -> Iterator[str]:
         """Yield what differs from a study of all who were invited, as sentences without a full stop."""
-        invited, members = len(self.charter.proposal.invited), len(self.charter.members)
+        invited, members = (
+            len({*self.charter.proposal.invited, *self.charter.members}),
+            len(self.charter.members),
+        )
         if invited > members:
             yield f"{members} of the {invited} invited members founded the study"
         for one in self.unsigned:
@@ -206,7 +209,7 @@ def _other_owner(events: Sequence[LedgerEvent], contract: bytes) -> bytes | None
     return None if owner == contract else owner
 
 
-def _detail(answer: Answer, least: int) -> str:
+def _detail(answer: Answer, proposal: StudyProposal) -> str:
     if answer.stance is not Stance.APPROVE:
         return answer.reason
     size = "" if answer.stake is None else f", with the size {answer.stake.size}"
@@ -214,7 +217,8 @@ def _detail(answer: Answer, least: int) -> str:
         f"it accepts that the difference from an earlier study shows the figures of {_spelt(answer.exposes)}"
     )
     parts = (
-        f"for {max(least, answer.least)} members or more{size}",
+        f"for {answer.fewest(proposal)} members or more{size}",
+        f"it invites {_spelt(answer.invites)}" * bool(answer.invites),
         answer.reason,
         exposed * bool(answer.exposes),
     )

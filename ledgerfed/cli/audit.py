@@ -436,7 +436,7 @@ def audit_report(
         f"wrote {output}, and {bundle} for whoever checks it:",
         f"  {check}",
         *([f"{stamp} says since when it exists; --authority checks that"] if stamp else []),
-        f"({teller} tells the last value, of block {head.number}; with --rpc URL, a node does)",
+        f"({teller} tells the last value, of block {history.head.number}; with --rpc URL, a node does)",
         *([report.personal_data.words] if report.personal_data else []),
     ]
     emit(document, as_json=as_json, lines=lines)

@@ -36,7 +36,8 @@ def init(
     before `ledgerfed up`.
 
     With --consortium, members connect once, and then run any number of studies with `ledgerfed study
-    propose`. Without it, the federation has one task, with the settings that your table suggests.
+    propose`. Without it, the federation has one task, with the settings that your table suggests, and its
+    updates are open unless you choose otherwise. Prefer a consortium.
 
     With --task NAME, --help also lists the options of that plug-in.
 

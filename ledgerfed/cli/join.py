@@ -31,6 +31,7 @@ def join(
     data: Annotated[str | None, typer.Option(help="Your table, if it is not given as TABLE.")] = None,
     page: options.OpenPage = False,
     as_json: options.AsJson = False,
+    page_port: options.PagePort = None,
     **given: Unpack[JoinKeywords],
 ) -> None:
     """Join a consortium or federation by invitation.
@@ -60,7 +61,7 @@ def join(
             "consortium needs neither, and its inviter's node must run"
         )
     node = node_to_join(invitation, place or "", given, page=page)
-    raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))
+    raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page, port=page_port))
 
 
 keep_released(__name__)

@@ -85,6 +85,10 @@ Workspace = Annotated[
 ]
 Rounds = Annotated[int | None, flag(RunKeywords, "rounds")]
 Poll = Annotated[float, flag(RunKeywords, "poll")]
+PagePort = Annotated[
+    int | None,
+    typer.Option(min=1, max=65535, help="The dashboard's port on 127.0.0.1; remembered.", show_default=False),
+]
 OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's dashboard in your browser.")]
 Decided = Annotated[Path, flag(UpKeywords, "file")]
 DEFAULT_FILE = directory.DEFAULT_FILE

@@ -17,11 +17,15 @@ from ledgerfed.node.runtime.control import Control, Stopped
 INTERRUPTED: Final = 130
 
 
-def run_in_terminal(node: Callable[[Control], None], tell: TerminalReporter, *, browser: bool = False) -> int:
+def run_in_terminal(
+    node: Callable[[Control], None], tell: TerminalReporter, *, browser: bool = False, port: int | None = None
+) -> int:
     """Run a node with its dashboard until it ends or a signal stops it; return the exit code."""
     if tell.as_json:
         log_as_json()
-    control = Control(tell, running=until_told, dashboard=partial(silent_page, tell=tell, browser=browser))
+    control = Control(
+        tell, running=until_told, dashboard=partial(silent_page, tell=tell, browser=browser, port=port)
+    )
     try:
         with private_files():
             node(control)

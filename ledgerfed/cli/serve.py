@@ -9,7 +9,7 @@ import threading
 import webbrowser
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Annotated, Any, Final
@@ -112,13 +112,17 @@ def serve(
         server.run(sockets=[listener])
 
 
-def _listen_again(kept: Path) -> socket.socket:
-    """Return a socket for a node's page: on the port in `kept`, else the usual one, else any free one.
+def _listen_again(kept: Path, asked: int | None = None) -> socket.socket:
+    """Return a socket for a node's page: on the port `asked` for, else that in `kept`, the usual one, or any.
 
     The port is written to `kept`, so that programs find the page, and it has the same address next time.
     """
     from ledgerfed.transport.web_server import listen
 
+    if asked is not None:
+        listener = listen("127.0.0.1", asked, "choose another with --page-port")
+        write_whole(kept, str(asked).encode())
+        return listener
     ports = [PORT]
     with suppress(OSError, ValueError):
         ports.insert(0, int(kept.read_text("ascii")) or PORT)
@@ -144,13 +148,13 @@ def page_of_node(
 
 @contextmanager
 def silent_page(
-    directory: Path, rpc: str | None, tell: TerminalReporter, *, browser: bool
+    directory: Path, rpc: str | None, tell: TerminalReporter, *, browser: bool, port: int | None = None
 ) -> Iterator[Callable[[], None]]:
     """Serve a node's page; yield the function that tells its address, and opens it in the `browser`.
 
     The server begins when somebody first asks for the page, so it costs nothing where nobody does.
     """
-    settings, listener = _settings(directory), _listen_again(directory / LAST_PORT)
+    settings, listener = _settings(directory), _listen_again(directory / LAST_PORT, port)
     over, servers = threading.Event(), list["Server"]()
 
     def attend() -> None:
@@ -193,11 +197,14 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     """
     from ledgerfed_api import create_app
 
+    from ledgerfed.cli.page_answers import answer_on_page
     from ledgerfed.transport.web_server import web_server
 
     file = require_founded(settings.workspace)
     with ExitStack() as stack:
         app = create_app(settings)
+        if of_node:
+            app.state.answer = partial(answer_on_page, settings.workspace)
         store = stack.enter_context(app.state.desk.store)  # the application closes it only if it has run
         indexing = _indexing(stack, store, file, rpc, finality, waits=of_node)
         stack.enter_context(_following(app, indexing, file, of_node=of_node))

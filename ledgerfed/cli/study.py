@@ -112,6 +112,7 @@ def study_show(
     Example: ledgerfed study show sepsis --data outcomes.csv
     """
     from ledgerfed.node.runtime.studies.answering import Contribution
+    from ledgerfed.node.runtime.studies.overview import Part
     from ledgerfed.sdk.study_view import study_view
     from ledgerfed.sdk.values import source_of
 
@@ -119,7 +120,9 @@ def study_show(
     brought = Contribution(source=source, task=task) if data else None
     view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)
     answer = f"To answer: `ledgerfed study approve {name} TABLE`, or `ledgerfed study decline {name}`"
-    emit(view.document(), as_json=as_json, lines=[*view.lines(), *[answer] * bool(view.summary.waits)])
+    emit(
+        view.document(), as_json=as_json, lines=[*view.lines(), *[answer] * (view.summary.part is Part.ASKED)]
+    )
 
 
 @study_app.command("approve")
@@ -138,13 +141,16 @@ def study_approve(
     """Take part in a study, or correct your files.
 
     It prints what `show` prints, and asks. The options for your files are those of `ledgerfed join`. Repeat
-    it, also after the start, to name another place of a file; what you do not name stays.
+    it, also after the start, to name another place of a file, or to go on with fewer members; what you do not
+    name stays.
 
     To admit a new member to the consortium, use `ledgerfed approve`.
 
     Example: ledgerfed study approve sepsis outcomes.csv --modality labs=labs.csv
 
     Example: ledgerfed study approve sepsis --modality labs=/new/place/labs.csv
+
+    Example: ledgerfed study approve sepsis --least 3
     """
     from ledgerfed.node.runtime.studies.answering import approve_study, require_approvable
     from ledgerfed.node.runtime.studies.site_view import site_view
@@ -164,9 +170,18 @@ def study_approve(
     said = (
         f"your node uses these files for {name!r} from now on" if is_member else f"you have approved {name!r}"
     )
+    said += f", for {brought.least} members or more" * (brought.least is not None)
     said += f", and you accept exposing {', '.join(brought.expose)}" * bool(brought.expose)
     unread = site.lines() if yes else ()
-    _tell_signed(directory, name, said, as_json, {"site": site.document()}, unread, is_signed=not is_member)
+    _tell_signed(
+        directory,
+        name,
+        said,
+        as_json,
+        {"site": site.document()},
+        unread,
+        is_signed=not is_member or bool(brought.least),
+    )
 
 
 @study_app.command("decline")
@@ -215,9 +230,10 @@ def study_leave(
 def study_start(
     name: Name, directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False
 ) -> None:
-    """Start your study with those who have approved it.
+    """Start a study with those who have approved it.
 
-    A study starts by itself once all have answered, or its days are over. Nobody can enter it later.
+    A study starts by itself once all have answered, or its days are over. Any member that has approved it can
+    start it sooner, or while the proposer's node is away. Nobody can enter it later.
 
     Example: ledgerfed study start sepsis
     """
@@ -225,6 +241,26 @@ def study_start(
 
     hurry_study(directory, name)
     _tell_signed(directory, name, f"{name!r} waits for no further answer", as_json)
+
+
+@study_app.command("invite")
+def study_invite(
+    name: Name,
+    members: Annotated[list[str], typer.Argument(help="Members of the consortium, by name.")],
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+) -> None:
+    """Invite further members to a study that has not started.
+
+    They will read its sums, so they take part only if every approver has run this command. To invite a new
+    member to the consortium, use `ledgerfed invite`.
+
+    Example: ledgerfed study invite sepsis centre
+    """
+    from ledgerfed.node.runtime.studies.answering import invite_to_study
+
+    invite_to_study(directory, name, members)
+    _tell_signed(directory, name, f"your approval of {name!r} also holds with {', '.join(members)}", as_json)
 
 
 @study_app.command("close")

@@ -40,6 +40,7 @@ def up(
     ] = None,
     page: options.OpenPage = False,
     as_json: options.AsJson = False,
+    page_port: options.PagePort = None,
     **given: Unpack[_UpFlags],
 ) -> None:
     """Run this member's node.
@@ -56,6 +57,8 @@ def up(
     Example: ledgerfed up --simulate shops.csv --open  # Try real nodes on this machine, one for each series
     """
     columns = {"target": target, "time": time, "series": series}
+    if simulate is not None and page_port is not None:
+        raise ConfigurationError("--page-port is for a member's own node; leave out --simulate")
     if simulate is not None:
         raise typer.Exit(_simulate(simulate, columns, given, as_json=as_json))
     file = given["file"]
@@ -69,7 +72,7 @@ def up(
     from ledgerfed.sdk.node import node_to_start
 
     node = node_to_start(given, page=page)
-    raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))
+    raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page, port=page_port))
 
 
 def _simulate(table: str, columns: dict[str, str | None], given: _UpFlags, *, as_json: bool) -> int:

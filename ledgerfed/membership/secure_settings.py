@@ -170,7 +170,7 @@ def promises(config: FederationConfig) -> Iterator[str]:
 def _about_holders(config: FederationConfig) -> str:
     holders, faults = len(config.committee), config.faults
     if config.is_unanimous:
-        return f"only all {holders} holders together can open a sum"
+        return f"a sum is opened only when all {holders} members give their shares"
     return (
         f"any {faults + 1} of the {holders} holders together can read every update; {faults} can narrow a "
         f"sum down to {config.min_updates - faults} other members"

@@ -32,6 +32,7 @@ LARGEST: Final = 10**36
 MAX_ANALYSES: Final = 16
 MAX_TERMS: Final = 100
 MAX_GROUPS: Final = 8
+LONGEST_LABEL: Final = 80
 MAX_LEVELS: Final = 128
 MAX_TERMS_7, MAX_LEVELS_7 = 40, 32
 """The limits of rules 7."""
@@ -65,7 +66,8 @@ class Variable(Sparse):
 
     The histogram of a `skewed` column has narrow bins near `low`, where most of its values are. A column with
     an `expression` is derived from earlier ones. One that `is_date` holds days since 1970. Of a patient with
-    several rows, the value at the `visit` counts.
+    several rows, the value at the `visit` counts. Pages call it by its `label`, and say what it is
+    `measured_in`.
     """
 
     ALWAYS: ClassVar = ("low", "high", "levels", "skewed")
@@ -77,9 +79,16 @@ class Variable(Sparse):
     expression: str | None = None
     is_date: bool = False
     visit: str | None = None
+    label: str | None = None
+    measured_in: str | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
+        for key, text in (("label", self.label), ("unit", self.measured_in)):
+            if text is not None and not (0 < len(text) <= LONGEST_LABEL and text.isprintable()):
+                raise InvalidValueError(
+                    f"the {key} of {self.name!r} has 1 to {LONGEST_LABEL} characters, got {text!r:.80}"
+                )
         if self.low is not None or self.high is not None:
             _require_range(self.name, self.low, self.high)
         elif not self.levels:

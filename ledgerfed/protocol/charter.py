@@ -5,6 +5,8 @@ Rules:
 - an answer names the proposal's hash, so it approves exactly that purpose and those settings;
 - a charter is a proposal with the approvals of the study's founding members, in registry order. The study's
   configuration has the charter's hash, so every certified round attests who agreed to what;
+- an approval holds for as many members as the proposal asks, unless it `lowers` that. A guest, whom the
+  proposal does not invite, is in a charter only if every approval `invites` it;
 - times are Unix seconds by the author's own clock. Only the block of the deployment is on the chain.
 
 Internal: it may change in any release.
@@ -15,19 +17,20 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Annotated, Any, ClassVar, Final
+from typing import Annotated, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError, VerificationError
-from ledgerfed.protocol.document import Document, in_words
+from ledgerfed.protocol.document import Document, Sparse, in_words
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Address, Hash, Signature, require_range, to_hex
-from ledgerfed.protocol.signature import require_signer
+from ledgerfed.protocol.signature import recover_address, require_signer
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.typed_data import typed_digest
 
 STUDY_TYPE: Final = b"StudyDocument(bytes32 document)"
 FEWEST_IN_STUDY: Final = 2
 MOST_INVITED: Final = 1024
+MOST_GUESTS: Final = 16
 LONGEST_TEXT: Final = 2000
 """The most characters of a purpose or a reason."""
 LONGEST_SETTINGS: Final = 1 << 20
@@ -99,15 +102,17 @@ class StudyProposal(Document):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer(Document):
+class Answer(Sparse, Document):
     """What the member `author` says on the proposal with this hash; a higher `number` is a later answer.
 
     An approval holds for a study of at `least` so many members, and has the `stake` that the scheme `sum`
     needs. The author accepts that the study's difference from an earlier one `exposes` the figures of these
-    members, itself or others; a document has that key only if it names any.
+    members, itself or others. If it `lowers` the proposal's least number, its own holds in place of that. It
+    `invites` guests; a guest's answers name itself. A document has these three keys only if they are set.
     """
 
     CONSTANTS: ClassVar = {"kind": "study answer"}
+    ALWAYS: ClassVar = ("reason", "least", "stake")
     proposal: Hash
     author: Address
     number: int
@@ -117,21 +122,18 @@ class Answer(Document):
     least: _Members = FEWEST_IN_STUDY
     stake: DeclaredSize | None = None
     exposes: tuple[Address, ...] = ()
+    lowers: bool = False
+    invites: tuple[Address, ...] = ()
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
         _require_text("a reason", self.reason)
         require_range("the number of exposed members", len(self.exposes), 0, MOST_INVITED)
+        require_range("the number of guests", len(self.invites), 0, MOST_GUESTS)
 
-    def document(self) -> Any:
-        """Return the JSON object."""
-        return {key: value for key, value in Document.document(self).items() if value or key != "exposes"}
-
-    @classmethod
-    def from_document(cls, document: object) -> Answer:
-        """Read the JSON object; InvalidValueError: it is malformed."""
-        names_some = isinstance(document, dict) and document.get("exposes")
-        return cls.completed(document) if names_some else cls.completed(document, exposes=())
+    def fewest(self, proposal: StudyProposal) -> int:
+        """Return the fewest members for which this approval holds."""
+        return self.least if self.lowers else max(self.least, proposal.least)
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,11 +156,11 @@ class SignedAnswer(Document):
     signature: Signature
 
     def require_authentic(self, proposal: StudyProposal) -> None:
-        """Raise VerificationError unless an invited member has signed it, and for this proposal."""
+        """Raise VerificationError unless an invitee or a guest has signed it, for this proposal."""
         answer = self.answer
         if answer.proposal != proposal.hash():
             raise VerificationError(f"the answer of {to_hex(answer.author)} is to another proposal")
-        if answer.author not in proposal.invited:
+        if answer.author not in (*proposal.invited, *answer.invites):
             raise VerificationError(f"{to_hex(answer.author)} is not invited to the study {proposal.name!r}")
         _require_signed(proposal.federation, answer, self.signature, answer.author)
 
@@ -184,14 +186,17 @@ class Charter(Document):
         """Raise VerificationError unless every member has approved the study with so many members."""
         proposal, members = self.proposal, self.members
         self.signed.require_authentic()
-        in_order = tuple(address for address in proposal.invited if address in members)
+        guests = {*members} - {*proposal.invited}
+        in_order = *(address for address in proposal.invited if address in members), *sorted(guests)
         if members != in_order or proposal.author not in members:
             raise VerificationError("a charter has the proposer and other invited members once, in order")
         for one in self.approvals:
             one.require_authentic(proposal)
             if one.answer.stance is not Stance.APPROVE:
                 raise VerificationError(f"{to_hex(one.answer.author)} has not approved {proposal.name!r}")
-        least = max(proposal.least, *(one.answer.least for one in self.approvals))
+            for guest in guests.difference(one.answer.invites):
+                raise VerificationError(f"{to_hex(one.answer.author)} has not invited {to_hex(guest)}")
+        least = max(one.answer.fewest(proposal) for one in self.approvals)
         if len(members) < least:
             raise VerificationError(
                 f"{proposal.name!r} was approved for {least} members or more, and has {len(members)}"
@@ -200,7 +205,7 @@ class Charter(Document):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Start(Document):
-    """The proposer's word that the study with these `approvals` has this `contract`, since this `block`."""
+    """An approver's word that the study with these `approvals` has this `contract`, since this `block`."""
 
     CONSTANTS: ClassVar = {"kind": "study start"}
     proposal: Hash
@@ -212,18 +217,24 @@ class Start(Document):
 
 @dataclass(frozen=True, slots=True)
 class SignedStart(Document):
-    """A start with the proposer's signature."""
+    """A start with the signature of the founding member that has deployed the contract."""
 
     start: Start
     signature: Signature
 
+    def author(self, proposal: StudyProposal) -> bytes:
+        """Return the address that has signed it; VerificationError: the signature is malformed."""
+        return recover_address(study_digest(proposal.federation, self.start), self.signature)
+
     def require_authentic(self, signed: SignedProposal) -> None:
-        """Raise VerificationError unless the proposer has signed it, and its charter is authentic."""
+        """Raise VerificationError unless its charter is authentic, and one of its members has signed it."""
         proposal = signed.proposal
         if self.start.proposal != proposal.hash():
             raise VerificationError(f"this is the start of another study than {proposal.name!r}")
-        _require_signed(proposal.federation, self.start, self.signature, proposal.author)
-        Charter(signed, self.start.approvals).require_authentic()
+        charter = Charter(signed, self.start.approvals)
+        if (author := self.author(proposal)) not in charter.members:
+            raise VerificationError(f"the start: signed by {to_hex(author)}, who has not approved the study")
+        charter.require_authentic()
 
 
 def study_digest(consortium: Federation, document: StudyProposal | Answer | Start) -> bytes:
@@ -242,7 +253,7 @@ def require_study_name(name: str) -> str:
 
 
 def _require_signed(
-    consortium: Federation, document: StudyProposal | Answer | Start, signature: bytes, author: bytes
+    consortium: Federation, document: StudyProposal | Answer, signature: bytes, author: bytes
 ) -> None:
     require_signer(study_digest(consortium, document), signature, author, f"the {in_words(type(document))}")
 

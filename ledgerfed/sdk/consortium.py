@@ -18,6 +18,7 @@ from ledgerfed.node.runtime.studies.answering import (
     answer_study,
     approve_study,
     hurry_study,
+    invite_to_study,
     require_approvable,
 )
 from ledgerfed.node.runtime.studies.choosing import named_directory
@@ -111,9 +112,15 @@ class ConsortiumStudy:
         return self.decline(reason)
 
     def start(self) -> StudySummary:
-        """Let this site's proposal start with those who have approved it; ConflictError: they are too few."""
+        """Start a study that this site has approved, with those who have; ConflictError: they are too few."""
         with file_errors():
             hurry_study(self._directory, self.name)
+        return self.status
+
+    def invite(self, *members: str) -> StudySummary:
+        """Let further members answer a proposal; they take part if every approver has invited them."""
+        with file_errors():
+            invite_to_study(self._directory, self.name, members)
         return self.status
 
     def close(

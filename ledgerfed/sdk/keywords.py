@@ -308,7 +308,10 @@ class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
         str | None, Option("The study's task, if it is a plug-in: your node runs only one that you name.")
     ]
     least: Annotated[
-        int | None, Option("Your approval holds only for a study of so many members.", settings={"min": 2})
+        int | None,
+        Option(
+            "The fewest members for which your approval holds; default: as proposed.", settings={"min": 2}
+        ),
     ]
     expose: Annotated[
         Sequence[str],

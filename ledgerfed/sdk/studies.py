@@ -21,11 +21,9 @@ from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporte
 from ledgerfed.node.runtime.storage.directory import JOINED
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
-from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.site_view import site_view
 from ledgerfed.node.runtime.studies.wording import settings_in_words
 from ledgerfed.node.runtime.task import task_named
-from ledgerfed.protocol.charter import FEWEST_IN_STUDY
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
@@ -124,11 +122,10 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         LedgerFedError: there is no such study, or a keyword is malformed.
     """
     record = StudyBook(directory).named(name)
-    files = own_files(record.folder).changed(
-        source_of(table, given), as_places(given["modalities"]), client_of(given)
-    )
+    before = own_files(record.folder)
+    files = before.changed(source_of(table, given), as_places(given["modalities"]), client_of(given))
+    names_more = table or files != before or given["family"] or given["other_size"] or given["expose"]
     has_named_task = (record.folder / JOINED).exists()
-    summary = summary_named(directory, name)
     return Contribution(
         source=files.source,
         modalities=files.modalities,
@@ -136,8 +133,9 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         family=given["family"] or files.family,
         other_size=given["other_size"],
         task=given["task"] or (record.proposal.task if has_named_task else None),
-        least=given["least"] or (summary.own and summary.own.least) or FEWEST_IN_STUDY,
+        least=given["least"],
         expose=listed_names(given["expose"]),
+        keeps_rows=given["least"] is not None and not names_more,
     )
 
 

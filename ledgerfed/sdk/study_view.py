@@ -55,6 +55,8 @@ class StudyView:
             yield "`ledgerfed terms` says what this site discloses in it"
         if study.contract is not None:
             yield f"Contract: {study.contract}"
+        brief = {} if self.disclosure is None else self.disclosure.brief()
+        yield from section("In brief", (f"{question}: {answer}" for question, answer in brief.items()))
         yield from section("Answers", map(_reply, study.answers))
         yield from settings_lines(self.settings, study.predecessor, self.differences)
         for part in (self.disclosure, self.site):
@@ -83,13 +85,14 @@ def study_view(
         return StudyView(summary=summary, settings=_words_of(book, summary, loads=True))
     record, predecessor = book.named(name), summary.predecessor
     loads = may_load(record, task)
+    least = (brought.least if brought else None) or (summary.own.fewest if summary.own else None)
     settings = proposed_in_words(record, loads=loads)
     changes = () if predecessor is None else differences_from(book, predecessor, settings, loads=loads)
     return StudyView(
         summary=summary,
         settings=settings,
         differences=changes,
-        disclosure=disclosure_of(record, task),
+        disclosure=disclosure_of(record, task, least),
         site=site_view(book.home, name, brought, tell),
     )
 
@@ -141,7 +144,7 @@ def _reply(reply: Reply) -> str:
     said = {Part.ASKED: "has not answered", Part.MEMBER: "approved"}.get(reply.part, str(reply.part))
     said += "" if reply.time is None or reply.part is Part.MISSED else f" at {clock(reply.time)}"
     said += f", with at most {reply.size:,} rows" if reply.size else ""
-    said += f", for {reply.least} members or more" if (reply.least or 0) > 2 else ""
+    said += f", for {reply.fewest} members or more" if reply.fewest else ""
     said += f"; accepts exposing {', '.join(reply.exposes)}" * bool(reply.exposes)
     said += "; votes to close it" * reply.votes_to_close
     return f"{reply.member}: {said}" + (f"; its reason: {reply.reason}" if reply.reason else "")

@@ -109,7 +109,7 @@ class PeerTracker:
 
     def __init__(self, federation: Federation, index: int, peers: Sequence[Peer]) -> None:
         self.peers = tuple(peers)
-        self._federation, self._index = federation, index
+        self._federation, self._index, self._was_alone = federation, index, False
         self._lock, self._first_newer = threading.RLock(), threading.Lock()
         self._known: defaultdict[bytes, _Known] = defaultdict(_Known)
         self._waits: defaultdict[int, float] = defaultdict(lambda: 1.0)
@@ -256,16 +256,27 @@ class PeerTracker:
             self._waits[receiver] = 1.0
 
     def note_silence(self, asked: float) -> None:
-        """Mark the members that have sent nothing since all were asked at `asked`."""
-        for index, peer in enumerate(self.peers):
-            known = self._known[peer.address]
-            if not -inf < known.last < asked or index == self._index:
-                continue
-            known.is_silent, silent = True, time.monotonic() - known.last
-            if silent > SILENT_SECONDS and not known.is_missed:
+        """Mark the members that have sent nothing since all were asked at `asked`, and say so once.
+
+        If nobody is heard any more, the cause is this node's link, or the one member that all dial.
+        """
+        others = {
+            index: self._known[peer.address] for index, peer in enumerate(self.peers) if index != self._index
+        }
+        silent = {index: known for index, known in others.items() if -inf < known.last < asked}
+        is_alone = len(silent) > 1 and not any(known.last >= asked for known in others.values())
+        was_told = any(known.is_missed for known in silent.values()) and self._was_alone
+        missed = []
+        for index, known in silent.items():
+            known.is_silent = True
+            if time.monotonic() - known.last > SILENT_SECONDS and not known.is_missed:
                 known.is_missed = True
-                name = peer.name or f"member {index}"
-                _log.warning("%s has been silent for %.0f s; see `ledgerfed peers`", name, silent)
+                missed.append((self.peers[index].name or f"member {index}", time.monotonic() - known.last))
+        self._was_alone = is_alone and (was_told or bool(missed))
+        if is_alone and missed and not was_told:
+            _log.warning("no member has been heard for %.0f s; see `ledgerfed status`", missed[0][1])
+        for name, seconds in () if is_alone else missed:
+            _log.warning("%s has been silent for %.0f s; see `ledgerfed peers`", name, seconds)
 
     def sights(self, linked: frozenset[str]) -> tuple[PeerStatus, ...]:
         """Return the status of the other members, by registry index; `linked` are direct neighbours."""

@@ -60,6 +60,8 @@ def test_rounds_are_filtered_by_phase(served) -> None:
 def test_a_round_tells_its_verdicts_with_reasons(served) -> None:
     found = served.get("/rounds/2").json()["round"]
     assert found["admitted"] == [0, 3]
+    names = [one.pop("member") for one in found["rejected"]]
+    assert len(names) == len(found["admitted_members"]) == 2
     assert found["rejected"] == [
         {"node": 1, "reason": "V6:copy", "verdict": "rejected", "standing": "refused"},
         {"node": 2, "reason": "absent", "verdict": "missing", "standing": "missing"},

@@ -131,7 +131,7 @@ FALSE_CHARTERS = {
     "a member without approval": (charter_of(members=range(3)), "the study was approved by"),
     "another member's approval": (charter_of(members=(0, 1, 2, 4)), "the study was approved by"),
     "one approval twice": (charter_of(members=(0, 1, 2, 2)), "once, in order"),
-    "a member that is not invited": (charter_of(replace(PROPOSAL, invited=ADDRESSES[:3])), "once, in order"),
+    "a member that is not invited": (charter_of(replace(PROPOSAL, invited=ADDRESSES[:3])), "has not invited"),
     "another name": (charter_of(replace(PROPOSAL, name="other")), "the name in the configuration"),
     "another task": (charter_of(replace(PROPOSAL, task="risk")), "the task in the configuration"),
     "another chain": (charter_of(ELSEWHERE), "the chain of the proposal"),

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from support.harness.command_line import MAIN, commands_of, run_in_shell
+from support.harness.command_line import MAIN, commands_of, run_in_shell, until_said, waiting_for_nodes
 
 from ledgerfed.tasks.network.member import open_network
 
@@ -50,13 +50,15 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     install(made, "auditor/bin/ledgerfed", f"{sys.executable} -c '{without}; {MAIN}'")
     lines = commands_of(DOCS / "tutorial" / "clients.md").splitlines(keepends=True)
     script = "".join(line for line in lines if " -m venv " not in line)
-    script = script.replace("\nwait\n", "\nfor node in $(jobs -p); do wait $node; done\n")
+    script = waiting_for_nodes(script, 4)
+    for study, command in (("digits", "ledgerfed models\n"), ("visits", "ledgerfed forecast")):
+        script = script.replace(command, until_said(f"^{study}: .* finished ", 4, 4, SECONDS) + command, 1)
     start = "exec >> printed 2>> said\nexport no_proxy=127.0.0.1\n"
     assert run_in_shell(start + script, made, SECONDS).code == 0, (made / "said").read_text("utf-8")
     return made
 
 
-@pytest.mark.parametrize("home", ["south", "visits/south"])
+@pytest.mark.parametrize("home", ["south/studies/digits", "south/studies/visits"])
 def test_the_sign_flipper_is_rejected_in_every_round_and_nobody_else(folder: Path, home: str) -> None:
     manifests = open_network(folder / home).manifests()
     assert len(manifests) >= 3
@@ -79,12 +81,15 @@ def test_the_exported_weights_load_into_the_clients_module_and_classify(folder: 
     (folder / "load.py").write_text(LOAD)
     loaded = run_in_shell("env/flower/bin/python load.py", folder)
     assert float(loaded.out.split()[-1]) > 0.85, loaded.err
-    open_network(folder / "east").save(folder / "of-east.safetensors")
+    open_network(folder / "east" / "studies" / "digits").save(folder / "of-east.safetensors")
     assert (folder / "of-east.safetensors").read_bytes() == (folder / "digits.safetensors").read_bytes()
 
 
 def test_the_transformer_is_trained_and_forecasts(folder: Path) -> None:
-    members = [open_network(folder / "visits" / name) for name in ("north", "south", "east", "west")]
+    members = [
+        open_network(folder / home / "studies" / "visits")
+        for home in ("ledgerfed-node", "south", "east", "west")
+    ]
     assert len({member.model().hash() for member in members}) == 1
     assert members[0].model().shards != members[0].basis.initial
     printed = (folder / "printed").read_text("utf-8")

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
@@ -18,9 +17,12 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+import statsmodels.formula.api as smf
 from support.harness.command_line import MAIN
 from support.harness.processes import started
 from support.harness.waiting import until
+
+import ledgerfed as lf
 
 PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "deployment.md"
 UNIT = PAGE.parents[1] / "deployment" / "ledgerfed.service"
@@ -118,27 +120,18 @@ def machines(tmp_path: Path) -> Iterator[Machines]:
     with ExitStack() as stack:
         found = Machines(tmp_path, stack)
         for name in ("north", *PARTNERS):
-            shutil.copy(PAGE.parents[1] / "tutorial" / f"{name}.csv", tmp_path / name)
+            _patients(name, 63).to_csv(tmp_path / name / "patients.csv", index=False)
             (tmp_path / name / "backup.passphrase").write_text(f"the passphrase of {name}\n")
-        _write_table(tmp_path / "centre" / "centre.csv")
         yield found
 
 
-def _write_table(path: Path) -> None:
-    """Write a generated table like the tutorial's: North's usual week, with noise of its own."""
-    table = pd.read_csv(PAGE.parents[1] / "tutorial" / "north.csv")
-    usual = table.groupby([table.index % 7, "holiday"])["visits"].transform("mean")
-    noisy = usual * np.random.default_rng(0).normal(1, 0.08, len(table))
-    table.assign(visits=noisy.round().where(table["visits"].notna())).to_csv(path, index=False)
-
-
-def _add_a_day(path: Path) -> None:
-    """Give the first day without visits those of a week before."""
-    separator = ";" if ";" in path.read_text() else ","
-    table = pd.read_csv(path, sep=separator)
-    last = table["visits"].last_valid_index()
-    table.loc[last + 1, "visits"] = table["visits"].ffill()[last - 6]
-    table.astype({"visits": "Int64"}).to_csv(path, sep=separator, index=False)
+def _patients(name: str, rows: int) -> pd.DataFrame:
+    """Return a site's generated export; a longer one begins with the same patients."""
+    draw = np.random.default_rng(MACHINES.index(name))
+    age, is_treated, luck = draw.integers(40, 90, 100), draw.random(100) < 0.5, draw.logistic(size=100)
+    is_dead = 0.05 * (age - 70) - is_treated + luck > 0
+    arm, dead = np.where(is_treated, "treated", "control"), np.where(is_dead, "yes", "no")
+    return pd.DataFrame({"age": age, "arm": arm, "dead": dead})[:rows]
 
 
 def _steps() -> Iterator[tuple[Sequence[str], str]]:
@@ -163,7 +156,22 @@ def _edit(file: Path, lines: str) -> None:
 def _before(machines: Machines, block: str) -> None:
     """Do what the page's text says before a block, or wait for it."""
     if "on north.example" in block and "/tmp/founded.json" in block:
-        machines.journal("north", "founded 'visits'")
+        machines.journal("north", "founded 'clinics'")
+    if "study propose" in block:
+        for number, name in enumerate(("north", *PARTNERS)):
+            machines.journal(name, f"node {number} of 4 in the federation")
+    if "study show" in block:
+        for name in PARTNERS:
+            machines.journal(name, "proposes the study")
+    if "study decline" in block:  # past its size of 64
+        _patients("south", 68).to_csv(machines.place / "south" / "patients.csv", index=False)
+    if "some days later" in block:
+        machines.journal("east", "west declines")
+        machines.journal("east", "south approves")
+    if "calls it finished" in block:
+        for name in ("north", "south", "east"):
+            machines.journal(name, "the plan is complete")
+        assert "through others" in machines.run("south", "ledgerfed peers")
     if "a new machine" in block:
         machines.run("south", "systemctl stop ledgerfed && rm -r ledgerfed-node journal")
     if "once North is gone" in block:
@@ -173,11 +181,8 @@ def _before(machines: Machines, block: str) -> None:
         machines.journal("east", "chain away")
     if "remove north" in block:
         machines.journal("centre", "node 4 of 5 in the federation")
-    if "after the next round" in block:
+    if "once North is removed" in block:
         until(lambda: machines.members("centre") == [*PARTNERS, "centre"])
-        for name in (*PARTNERS, "centre"):
-            _add_a_day(machines.place / name / f"{name}.csv")
-        machines.journal("centre", r"round +[2-9] +\d members trained together")
 
 
 def _require_no_open_port(machines: Machines) -> None:
@@ -189,7 +194,9 @@ def _require_no_open_port(machines: Machines) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
-def test_the_commands_of_the_page_found_a_federation_that_outlives_its_founder(machines: Machines) -> None:
+def test_the_commands_of_the_page_finish_a_study_in_a_consortium_that_outlives_its_founder(
+    machines: Machines,
+) -> None:
     relay, invitations, reports = "", dict[str, str](), list[str]()
     for names, block in _steps():
         block = block.replace("wss://relay.example:443#0x…", relay)
@@ -198,17 +205,19 @@ def test_the_commands_of_the_page_found_a_federation_that_outlives_its_founder(m
             continue
         _before(machines, block)
         for machine in names:
-            own = re.sub(r"\w+:lf1\.…", f"{machine}:{invitations.get(machine)}", block)
-            if "ledgerfed forecast" in block:
-                machines.journal(machine, "`ledgerfed forecast` has more")
-            out = machines.run(machine, own.replace("south.csv", f"{machine}.csv"))
+            out = machines.run(machine, re.sub(r"\w+:lf1\.…", f"{machine}:{invitations.get(machine)}", block))
             invitations |= dict(re.findall(r"ledgerfed join (\w+):(lf1\.\S+)", out))
-            if "ledgerfed peers" in block:
-                assert "through others" in out, out
-                assert (machines.place / machine / "week.csv").exists()
+            if "some days later" in block:
+                assert "`ledgerfed study approve outcome --least 3`" in out, out
             if "audit report" in block:
                 reports.append(out)
         relay = relay or machines.journal("relay", r"wss://relay\.example:443#0x[0-9a-f]+")
-    alone, after = (int(re.search(r"VERIFIED: .*?(\d+) certified", out)[1]) for out in reports)
-    assert 0 < alone < after
-    assert "south" in reports[1].partition("Single points of failure")[2]
+    assert len(reports) == 3
+    assert all("VERIFIED: " in out for out in reports)
+    assert "VERIFIED: " in machines.run("south", re.search(r"ledgerfed audit verify .*", reports[0])[0])
+    assert "Ask them to start" not in reports[1]
+    assert "south" in reports[2].partition("Single points of failure")[2]
+    approved = pd.concat(_patients(name, 63) for name in ("north", "south", "east"))
+    pooled = smf.logit("died ~ age + arm", approved.assign(died=(approved["dead"] == "yes") * 1)).fit(disp=0)
+    ours = lf.open(machines.place / "east" / "ledgerfed-node", study="outcome").results["odds"].params
+    assert ours.to_numpy() == pytest.approx(pooled.params.to_numpy(), abs=1e-4)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from support.harness.command_line import Ended, commands_of, run_in_shell
+from support.harness.command_line import Ended, commands_of, run_in_shell, waiting_for_nodes
 
 import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
@@ -17,7 +17,8 @@ from ledgerfed.data.metrics import auroc
 PAGE = Path(__file__).parents[2] / "docs" / "tutorial" / "risk.md"
 FOLDER = PAGE.parents[1] / "tutorial" / "risk"
 HOMES = {"north": "ledgerfed-node", "south": "south/node", "east": "east/node", "west": "west/node"}
-PREDICT, SIMULATE = "ledgerfed predict", "for name in"
+STUDY = "liver-risk"
+PREDICT, SIMULATE = "ledgerfed predict", "for name in outcomes"
 UNTIL_CONVERGED = (
     "until [ $(grep -c ' converged ' said) -ge 4 ]; do [ $(jobs -pr | wc -l) -eq 4 ]; sleep 0.5; done\n"
 )
@@ -34,6 +35,7 @@ def clinics(tmp_path: Path) -> Path:
 def on_nodes(clinics: Path, script: str) -> Ended:
     """Run the steps on nodes, waiting where the page says so; `err` has what commands and nodes said."""
     steps = script[: script.index(SIMULATE)].replace(PREDICT, UNTIL_CONVERGED + PREDICT, 1)
+    steps = waiting_for_nodes(steps, 4)
     done = run_in_shell(f"exec 2>> said\nexport no_proxy=127.0.0.1\n{steps}", clinics)
     done = Ended(done.code, done.out, (clinics / "said").read_text("utf-8"))
     assert done.code == 0, done.out + done.err
@@ -43,7 +45,7 @@ def on_nodes(clinics: Path, script: str) -> Ended:
 
 def new_patients(clinics: Path, clinic: str) -> pd.DataFrame:
     """Return a clinic's risks with the outcomes that none of the clinics has seen."""
-    risks = lf.open(clinics / HOMES[clinic]).predict(clinics / clinic / "cases.csv")
+    risks = lf.open(clinics / HOMES[clinic], study=STUDY).predict(clinics / clinic / "cases.csv")
     return risks.astype({"ds": int}).merge(lf.load_liver()[0], on=["unique_id", "ds"])
 
 
@@ -69,7 +71,7 @@ def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offli
     assert (written["contribution-labs"] == 0).all()
     assert auroc_of(risks["west"]) > 0.7
 
-    rounds = [lf.open(clinics / home).rounds() for home in HOMES.values()]
+    rounds = [lf.open(clinics / home, study=STUDY).rounds() for home in HOMES.values()]
     (model,) = {own["model"].iloc[-1] for own in rounds}
     assert (rounds[0]["admitted"] == 4).all()
     assert re.search(rf"certified, model {model[:18]}.*converged", done.out)

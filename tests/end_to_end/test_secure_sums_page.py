@@ -15,7 +15,7 @@ import pandas as pd
 import pytest
 from support.consensus.number_search import encodings, files_in, found, needles, spellings
 from support.federations.recorded_nodes import recorded, recording
-from support.harness.command_line import commands_of, run_in_shell
+from support.harness.command_line import commands_of, run_in_shell, waiting_for_nodes
 
 import ledgerfed as lf
 from ledgerfed.consensus.newton.totals import refined
@@ -93,7 +93,7 @@ class Clinics:
     folder: Path
 
     def home(self, member: int) -> Path:
-        return self.folder / f"c{member + 1}" / "node"
+        return self.folder / f"c{member + 1}" / "node" / "studies" / "risk"
 
     def sums(self) -> Iterator[tuple[int, BatchStart, OpenedSum]]:
         """Yield each certified sum with its batch, and what it began with."""
@@ -130,7 +130,10 @@ class Clinics:
 
     def everything(self) -> dict[str, bytes]:
         """Return all messages, the bundle, the report, what was printed, and every file of every node."""
-        places = [*map(self.home, MEMBERS), *(self.folder / name for name in ("bundle.zip", "report.html"))]
+        places = [
+            *(self.home(member).parents[1] for member in MEMBERS),
+            *(self.folder / name for name in ("bundle.zip", "report.html")),
+        ]
         places += [self.folder / "printed", self.folder / "said"]
         return messages(self.folder) | {path: data for at in places for path, data in files_in(at).items()}
 
@@ -141,7 +144,7 @@ def clinics(tmp_path_factory: pytest.TempPathFactory) -> Clinics:
         tmp_path_factory.mktemp("clinics"),
         commands_of(DOCS / "tutorial" / "secure-aggregation.md"),
     )
-    script = script.replace("kill -9", until("step 3 of 16", 1, 7) + "kill -9")
+    script = waiting_for_nodes(script, 7).replace("kill -9", until("step 3 of 16", 1, 7) + "kill -9")
     run_recorded(
         script.replace("ledgerfed predict", until(" converged ", 6, 6) + "ledgerfed predict", 1), folder
     )
@@ -163,7 +166,9 @@ def test_seven_nodes_name_one_lose_one_and_the_rest_predict_and_their_bundle_ver
     assert len({lf.open(clinics.home(member)).manifests()[-1].model for member in alive}) == 1
 
     sound = [member for member in alive[:-1] if member != FLIPPED]  # a personal model follows its own labels
-    risks = pd.concat(lf.open(clinics.home(m)).predict(clinics.home(m).parent / "cases.csv") for m in sound)
+    risks = pd.concat(
+        lf.open(clinics.home(m)).predict(clinics.home(m).parents[2] / "cases.csv") for m in sound
+    )
     risks = risks.astype({"ds": int}).merge(lf.load_liver()[0], on=["unique_id", "ds"])
     assert auroc(risks["y"].to_numpy(float), risks["risk"].to_numpy()) > 0.8
     assert risks["risk"].mean() == pytest.approx(risks["y"].mean(), abs=0.08)
@@ -199,7 +204,11 @@ def test_the_members_updates_add_up_to_the_sums_and_are_found_nowhere(clinics: C
     totals = {f"total {batch}": needles(opened.total) for batch, _, opened in sums}
     seen = found(secret | totals, clinics.everything())
     assert {(name, place) for name, place in seen if name in secret} == set()
-    for where in ("bundle.zip", "c2/node/blobs", " from "):  # the same search finds what is public
+    for where in (
+        "bundle.zip",
+        "c2/node/studies/risk/blobs",
+        " from ",
+    ):  # the same search finds what is public
         assert {name for name, place in seen if where in place} == {*totals}, where
     for batch in (sums[1][0], sums[-1][0]):  # and a direction or a gradient that is planted
         planted = {"message": b"abc" + next(iter(encodings(summands[0][batch]).values()))}
@@ -230,10 +239,13 @@ def test_a_share_is_only_with_its_dealer_and_its_holder_until_the_batch_is_over(
 
 def test_the_same_search_finds_each_update_of_an_open_federation(tmp_path: Path) -> None:
     folder = Path(shutil.copytree(DOCS / "tutorial" / "risk", tmp_path / "clinics"))
-    script = commands_of(DOCS / "tutorial" / "risk.md").partition("ledgerfed predict")[0]
+    script = waiting_for_nodes(
+        commands_of(DOCS / "tutorial" / "risk.md").partition("ledgerfed predict")[0], 4
+    )
     ending = "ledgerfed audit export -o bundle.zip\nkill $(jobs -p); wait\n"
     run_recorded(script + until("round    1  newton step", 4, 4) + ending, folder)
     homes = [folder / "ledgerfed-node", *(folder / name / "node" for name in ("south", "east", "west"))]
+    homes = [home / "studies" / "liver-risk" for home in homes]
     config = require_founded(homes[0]).config
     steps = {str(home): open_step(config, cohort_of(home), config.genesis_model(), ()) for home in homes}
     for places in (messages(folder), files_in(folder / "bundle.zip"), *map(files_in, homes)):

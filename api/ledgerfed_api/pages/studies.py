@@ -15,10 +15,13 @@ from fastapi.responses import Response
 
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
+from ledgerfed.node.runtime.studies.disclosing import disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part
+from ledgerfed.node.runtime.studies.wording import proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study
 from ledgerfed_api.access import is_at_home, may_read, reader_scope
+from ledgerfed_api.pages.answering import may_answer
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
 from ledgerfed_api.present_studies import study_disclosure, study_events, study_item
@@ -64,7 +67,7 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
     """Return a study's page, with the links to its other pages if this site is in it."""
     studies: StudyDirectory = request.app.state.studies
     study = studies.named(request, name)
-    card, before = _card(request, study), study.summary.predecessor
+    card, before, record = _card(request, study), study.summary.predecessor, study.record
     frame = frame_of(study.config, (study.config and study.summary.contract) or "") | {"federation": name}
     earlier = (
         next((one for one in studies.readable(request) if one.summary.name == before), None)
@@ -76,6 +79,11 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         "card": card,
         "signed": study_events(study.record, studies.names_by_address()),
         "disclosure": study_disclosure(study.record),
+        "brief": disclosure_of(record).brief() if record and record.start is None else {},
+        "settings": proposed_in_words(record, loads=may_load(record, None))
+        if record and is_at_home(request)
+        else {},
+        "may_answer": may_answer(request),
         "predecessor_page": earlier and earlier.page,
         "reports": is_at_home(request) and request.app.state.report is not None,
         "study_page": study.page,
@@ -113,8 +121,10 @@ def _card(request: Request, study: ListedStudy) -> dict[str, Any]:
     )
     replies = ("approve {} TABLE", "decline {} --reason TEXT") if summary.part is Part.ASKED else ()
     tone = "good" if summary.state in _GOOD else "wait" if summary.state in _PENDING else "none"
+    results = _result_pages(study, own=own, at_home=is_at_home(request))
     return {
         "item": item,
+        "opens": results[0][0] if results and summary.state == "finished" else item.links.page,
         "own": own,
         "tone": "bad" if study.is_held_up else tone,
         "concerns": study.concerns,
@@ -122,7 +132,7 @@ def _card(request: Request, study: ListedStudy) -> dict[str, Any]:
         "replies": [
             _command(f"ledgerfed study {one.format(summary.name)}", request, home) for one in replies
         ],
-        "results": _result_pages(study, own=own, at_home=is_at_home(request)),
+        "results": results,
     }
 
 

@@ -86,6 +86,7 @@ def list_reputations(
         )
         document = ReputationList(
             node=index,
+            member=view.name(index),
             items=[present.reputation(record) for record in page.items],
             next_cursor=page.next_cursor,
             next=page.next,

@@ -15,6 +15,7 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
+from ledgerfed_api.pages.answering import Reply, answered
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.forecast_schemas import PARAMETERS, ForecastModels, Forecasts
 from ledgerfed_api.pages.reference import resources
@@ -55,11 +56,14 @@ def show_overview(request: Request, desk: DeskOf) -> Response:
 
 @router.get("/overview", summary="Page: overview", **_PAGE)
 def show_own_overview(request: Request, desk: DeskOf) -> Response:
-    """How the federation is, the round under way, what the last one decided, and its members."""
+    """A finished plan's results; how the federation is, the round under way and the last, and its members."""
     with _page(request, desk) as page:
         if page.frame()["consortium"]:
             raise NotFoundError("a consortium has no rounds; each of its studies has an overview")
-        return _rendered(request, page, "overview.html", page.overview(at_home=is_at_home(request)))
+        context = page.overview(at_home=is_at_home(request))
+        if context["study"] is not None and context["study"].state == "finished":
+            context["sections"] = page.results(request)["sections"]
+        return _rendered(request, page, "overview.html", context)
 
 
 @router.get("/studies/{name:path}", summary="Page: a study", **_PAGE)
@@ -69,6 +73,12 @@ def show_study(request: Request, desk: DeskOf, name: StudyName) -> Response:
     If this site is in the study, all other pages and resources are below this path.
     """
     return study_page(request, desk, name.removesuffix("/")) if name else keyed_studies_page(request, desk)
+
+
+@router.post("/studies/{name:path}", include_in_schema=False)
+def answer_study(request: Request, name: StudyName, reply: Reply) -> Response:
+    """Sign the member's answer to a proposal; only its own browser can, and only on its node's page."""
+    return answered(request, name, reply)
 
 
 @router.get("/history", summary="Page: verdicts, reputation and error over time", **_PAGE)

@@ -39,7 +39,8 @@ def list_results(desk: DeskOf, federation: FederationId, asked: WholeAsked, requ
         return reply_live(
             ResultList(
                 round=found.number,
-                awaited=awaited(view, study),
+                awaited=(lacking := awaited(view, study)),
+                awaited_members=None if lacking is None else [*map(view.name, lacking)],
                 items=[*page.items],
                 next_cursor=page.next_cursor,
                 next=page.next,

@@ -126,7 +126,9 @@ def list_updates(
             page = cut_list(view, desk.cursors, asked, wanted, lambda verdict: (verdict.index,))
             return UpdateList(
                 round=found.number,
-                items=[present.update(view.evidence(decided), v) for v in page.items] if decided else [],
+                items=[present.update(view.evidence(decided), v, view.name) for v in page.items]
+                if decided
+                else [],
                 next_cursor=page.next_cursor,
                 next=page.next,
                 meta=view.meta(found),
@@ -160,7 +162,7 @@ def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId, asked
 
         def build() -> ScoreList:
             decided = view.decided(found)
-            items = [] if decided is None else present.score_vectors(view.evidence(decided))
+            items = [] if decided is None else present.score_vectors(view.evidence(decided), view.name)
             root = None if found.score_root is None else to_hex(found.score_root)
             page = cut_in_order(view, desk.cursors, asked, items, found.transcript.hex())
             return ScoreList(
@@ -263,5 +265,5 @@ def _update(view: View, found: RoundRecord, name: str) -> Update:
         node = opened.get(name.lower()) if name.startswith("0x") else int(name)
         verdict = next((verdict for verdict in decided.verdicts if verdict.index == node), None)
         if verdict is not None:
-            return present.update(evidence, verdict)
+            return present.update(evidence, verdict, view.name)
     raise NotFoundError(f"round {found.number} has no update {name}, or its documents are not here yet")

@@ -11,6 +11,7 @@ from typing import Any
 
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_labels import term_labels
 from ledgerfed.audit.results.study_text import (
     basis_of,
     by_group,
@@ -55,6 +56,8 @@ def table_of(shown: Shown) -> AnalysisTable:
         grid=grid_of(shown) if shown.rows else None,
         summary=numbers_at_risk(shown) if has_curves else None,
         figures=_figures(shown) if shown.rows else (),
+        labels=_labels(shown, short=False),
+        short_labels=_labels(shown, short=True),
         parts=[
             Table(
                 name=part.name,
@@ -74,6 +77,12 @@ def table_of(shown: Shown) -> AnalysisTable:
             "released": shown.is_released,
         },
     )
+
+
+def _labels(shown: Shown, *, short: bool) -> dict[str, str]:
+    if not isinstance(shown.analysis, Regression) or shown.plan is None:
+        return {}
+    return term_labels([term.name for term in shown.analysis.terms], shown.plan.variables, short=short)
 
 
 def _figures(shown: Shown) -> tuple[Figure, ...]:

@@ -114,7 +114,7 @@ class Table:
     While its `status` is RUNNING, or if it has a `problem`, it has no rows. `basis` says on what it rests,
     and `marking` for whom it is meant. People read the `grid`, by default the rows with few digits; a page
     folds it away behind a `summary`. `parts` are further tables of the same result, and `details` further
-    keys of its JSON object.
+    keys of its JSON object. Pages call rows by their `labels`, and estimates by their `short_labels`, if any.
 
     Raises:
         InvalidValueError: a row does not fit the header.
@@ -135,6 +135,8 @@ class Table:
     summary: Grid | None = None
     details: Mapping[str, Any] = field(default_factory=dict)
     parts: Sequence[Table] = ()
+    labels: Mapping[str, str] = field(default_factory=dict)
+    short_labels: Mapping[str, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "rows", tuple(tuple(map(_cell, row)) for row in self.rows))
@@ -155,6 +157,16 @@ class Table:
     def readable(self) -> Grid:
         """The rows for people."""
         return self.grid or Grid(tuple(self.header), tuple(tuple(map(_text, row)) for row in self.rows))
+
+    @property
+    def labelled_figures(self) -> tuple[Figure, ...]:
+        """The figures for a page."""
+
+        def labelled(plot: ForestPlot) -> ForestPlot:
+            rows = [replace(one, label=self.short_labels.get(one.label, one.label)) for one in plot.estimates]
+            return replace(plot, estimates=rows)
+
+        return tuple(labelled(one) if isinstance(one, ForestPlot) else one for one in self.figures)
 
     @property
     def why_empty(self) -> str:

@@ -5,7 +5,7 @@ Rules:
   the same bytes: a monitor has every study read every few seconds;
 - files are only added, each in one step, so commands and the node need no lock;
 - a folder gets its name when it is complete. Of two proposals with one name, the later gets a suffix;
-- the first start of a study is the only one that is kept;
+- the first start of a study is the only one that is kept, unless its own author drops it unused;
 - a damaged folder hides no other.
 """
 
@@ -25,6 +25,7 @@ from ledgerfed.files import sync_directory, write_whole
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.studies.record import Stage, StudyRecord, in_order
 from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart, Stance
+from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import DRAFT, PROPOSAL, STUDIES, consortium_home, study_folders
 
@@ -46,7 +47,7 @@ class StudyBook:
     def __init__(self, home: Path) -> None:
         self.home = consortium_home(home)
         self.damaged: dict[str, StoreError] = {}
-        self._read: dict[Path, tuple[list[str], StudyRecord]] = {}
+        self._read: dict[Path, tuple[tuple[list[str], int], StudyRecord]] = {}
 
     def read(self) -> dict[str, StudyRecord]:
         """Return the studies by name, oldest first; only what has changed is read again."""
@@ -75,10 +76,11 @@ class StudyBook:
         """Return the study in a folder; StoreError: a document is damaged."""
         path = folder / SIGNED
         try:
-            names = []
+            names, stamp = [], 0
             with suppress(FileNotFoundError):
                 names = sorted(os.listdir(path))
-            if (known := self._read.get(folder)) is not None and known[0] == names:
+                stamp = (path / START).stat().st_mtime_ns if START in names else 0  # it may be another one
+            if (known := self._read.get(folder)) is not None and known[0] == (names, stamp):
                 return known[1]
             path = folder / PROPOSAL
             signed = _checked_proposal(path.read_bytes())
@@ -104,7 +106,7 @@ class StudyBook:
             is_closed_here=CLOSED_HERE in names,
             is_erased=ERASED in names,
         )
-        self._read[folder] = names, record
+        self._read[folder] = (names, stamp), record
         return record
 
     def is_taken(self, name: str) -> bool:
@@ -153,6 +155,8 @@ class StudyBook:
             raise ConflictError(
                 f"a member can {answer.stance} {record.name!r} {most} times at most; propose a successor"
             )
+        if answer.author not in record.invited:
+            raise VerificationError(f"{to_hex(answer.author)} is not invited to the study {record.name!r}")
         signed.require_authentic(record.proposal)
         _add(record, f"{_ANSWER}{answer.hash().hex()}.json", signed.to_bytes())
 
@@ -168,15 +172,20 @@ class StudyBook:
         signed.require_authentic(record.signed)
         if record.start is not None:
             raise ConflictError(
-                f"the proposer of {record.name!r} has signed two starts, and this site keeps the first; if "
-                "the study makes no progress, leave it and propose a successor"
+                f"{record.name!r} has two starts, and this site keeps the first; if the study makes no "
+                "progress, leave it and propose a successor"
             )
         if record.stage is Stage.WITHDRAWN:
             self.close_here(record)
         _add(record, START, signed.to_bytes())
 
+    def drop_start(self, record: StudyRecord) -> StudyRecord:
+        """Forget a start that this site has signed and has not taken up; return the study without it."""
+        (record.folder / SIGNED / START).unlink()
+        return self.record_in(record.folder)
+
     def hurry(self, record: StudyRecord) -> None:
-        """Let the proposer's node start the study without waiting for further answers."""
+        """Let this site's node start the study without waiting for further answers."""
         _add(record, HURRIED, b"")
 
     def close_here(self, record: StudyRecord) -> None:

@@ -3,8 +3,8 @@
 Rules:
 - every node votes to remove them, the leaver's too: among two or three members all must sign;
 - until they are out, the study waits, unless it tolerates their absence;
-- a study is paused at a site if fewer members stay than the proposal or the site's approval asks for, or if
-  the others cannot be removed. Then the site sends nothing from its data.
+- a study is paused at a site if fewer members stay than the site's approval asks for, or if the others
+  cannot be removed. Then the site sends nothing from its data.
 
 Internal: it may change in any release.
 """
@@ -41,24 +41,15 @@ def departures(
     expelled = {index for index, address in present.items() if address not in consortium}
     gone = sorted(expelled | {index for index, address in present.items() if address in record.leavers})
     staying = present.keys() - {*gone}
-    least = _least(record, own)
-    remedy = f"`ledgerfed study close {record.name}` ends it, and a successor can have other members"
+    least = record.fewest(own)
     if not at_least(least, present).is_met(staying):
-        paused = f"it was approved for {least} members or more, and has {len(staying)}; {remedy}"
-    elif obstacle := _obstacle(file, gone, expelled):
-        paused = f"{obstacle}; {remedy}"
+        paused = f"it was approved for {least} members or more, and has {len(staying)}"
     else:
-        paused = ""
+        paused = obstacle_to_removal(file, gone, expelled)
     return Departures(tuple(map(Removal, gone)), paused)
 
 
-def _least(record: StudyRecord, own: bytes) -> int:
-    approvals = () if record.start is None else record.start.start.approvals
-    asked = [one.answer.least for one in approvals if one.answer.author == own]
-    return max([record.proposal.least, *asked])
-
-
-def _obstacle(file: FederationFile, gone: Collection[int], expelled: Collection[int]) -> str:
+def obstacle_to_removal(file: FederationFile, gone: Collection[int], expelled: Collection[int]) -> str:
     """Return why the members that are `gone` cannot all be removed; the `expelled` ones can sign nothing."""
     names = ", ".join(file.names[index] for index in gone)
     committee = file.config.committee

@@ -5,11 +5,13 @@ Rules:
 - a founding member is out for good if, after the approval in the charter, it has declined, left, or approved
   only for more members or with another declared size. So no proposer gains by using an approval that was
   replaced;
+- a guest may answer once an invited member has named it, and is a member only if all approvals name it;
 - a vote to close is never taken back. A quorum of the members that are left closes the study for all.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
@@ -40,7 +42,7 @@ class Stage(StrEnum):
 class StudyRecord:
     """The study in `folder`, with its `answers` oldest first for each member.
 
-    `is_hurried`: the proposer waits for no more answers. `is_closed_here`: this site has closed it alone.
+    `is_hurried`: this site waits for no more answers. `is_closed_here`: this site has closed it alone.
     `is_erased`: it keeps only the signed documents.
     """
 
@@ -99,10 +101,17 @@ class StudyRecord:
         return quorum({*self.founders} - {*self.leavers} | {*self.closers})
 
     @property
+    def invited(self) -> tuple[bytes, ...]:
+        """Those who may answer: the proposal's, and then the guests in the order of a charter."""
+        first = self.proposal.invited
+        naming = (one.answer for one in self.answers if one.answer.invites and one.answer.author in first)
+        return *first, *sorted({guest for answer in naming for guest in answer.invites} - {*first})
+
+    @property
     def silent(self) -> tuple[bytes, ...]:
         """The invited members that have not answered."""
         answered = {one.answer.author for one in self.answers}
-        return tuple(address for address in self.proposal.invited if address not in answered)
+        return tuple(address for address in self.invited if address not in answered)
 
     @property
     def stage(self) -> Stage:
@@ -123,6 +132,12 @@ class StudyRecord:
         """Return what a member's `newest` answer says."""
         return None if (newest := self.newest(member)) is None else newest.answer.stance
 
+    def fewest(self, member: bytes) -> int:
+        """Return the fewest members for which a member's newest approval holds; else the proposal's."""
+        own = [one.answer for one in self.answers if one.answer.author == member]
+        approvals = [answer for answer in own if answer.stance is Stance.APPROVE]
+        return approvals[-1].fewest(self.proposal) if approvals else self.proposal.least
+
     def runs_at(self, member: bytes) -> bool:
         """Return whether a member's data may be used for the study now."""
         is_member = member in self.founders and member not in self.leavers
@@ -132,21 +147,39 @@ class StudyRecord:
         """Return whether the study can still use a first answer of this member."""
         return self.stage is Stage.PROPOSED and member in self.silent
 
-    def possible_charter(self, present: tuple[bytes, ...]) -> Charter | None:
-        """Return the largest charter that the approvals of these members allow; None if there is none."""
-        newest = (self.newest(address) for address in self.proposal.invited if address in present)
-        approvals = [one for one in newest if one is not None and one.answer.stance is Stance.APPROVE]
-        while (content := [one for one in approvals if one.answer.least <= len(approvals)]) != approvals:
-            approvals = content
-        charter = Charter(self.signed, tuple(approvals))
-        is_enough = len(approvals) >= self.proposal.least and self.proposal.author in charter.members
-        return charter if is_enough else None
+    def approvals(self, present: Collection[bytes]) -> list[SignedAnswer]:
+        """Return the approvals of these members that hold, in the order of a charter."""
+        newest = {one.answer.author: one for one in self.answers}
+        found = (newest.get(address) for address in self.invited if address in present)
+        return [one for one in found if one is not None and one.answer.stance is Stance.APPROVE]
 
-    def due_charter(self, present: tuple[bytes, ...], now: int) -> Charter | None:
-        """Return the charter with which the proposer starts the study at this Unix time; None: not yet."""
-        is_awaited = any(address in present for address in self.silent)
+    def inviters_awaited(self, present: Collection[bytes]) -> dict[bytes, tuple[bytes, ...]]:
+        """Return, for each guest that has approved, the approvers that have yet to invite it."""
+        approvals = [one.answer for one in self.approvals(present)]
+        guests = (one.author for one in approvals if one.author not in self.proposal.invited)
+        lacking = {
+            guest: tuple(one.author for one in approvals if guest not in one.invites) for guest in guests
+        }
+        return {guest: approvers for guest, approvers in lacking.items() if approvers}
+
+    def possible_charter(self, present: Collection[bytes]) -> Charter | None:
+        """Return the largest charter that the approvals of these members allow; None if there is none."""
+        approvals = self.approvals({*present} - self.inviters_awaited(present).keys())
+        while approvals and (keen := max(one.answer.fewest(self.proposal) for one in approvals)) > len(
+            approvals
+        ):
+            approvals = [one for one in approvals if one.answer.fewest(self.proposal) < keen]
+        charter = Charter(self.signed, tuple(approvals))
+        return charter if self.proposal.author in charter.members else None
+
+    def is_answered(self, present: Collection[bytes]) -> bool:
+        """Return whether these members have all said what a start could wait for."""
+        return not any(address in present for address in self.silent) and not self.inviters_awaited(present)
+
+    def due_charter(self, present: Collection[bytes], now: int) -> Charter | None:
+        """Return the charter with which the study starts at this Unix time; None: not yet."""
         may_wait = now < self.proposal.deadline and not self.is_hurried
-        if self.stage is not Stage.PROPOSED or (is_awaited and may_wait):
+        if self.stage is not Stage.PROPOSED or (may_wait and not self.is_answered(present)):
             return None
         return self.possible_charter(present)
 

@@ -38,6 +38,7 @@ from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import EpochOpening
+from ledgerfed.transport.node_transport import NodeTransport
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -46,6 +47,8 @@ if TYPE_CHECKING:
 
 SURE: Final = "sure of epoch"
 """The journal step that says that an epoch was confirmed."""
+AWAY_SECONDS: Final = 3.0
+"""The endpoint is suspected only in a moment when all validators have spoken within this time."""
 MAX_KEPT: Final = 4
 """Transcripts kept per validator: an honest one publishes one or two a round."""
 
@@ -189,12 +192,22 @@ class Witnesses:
             remedy += ", or the federation file of now with --next if most validators were lost"
         elif not self._chain.config.has_rounds:  # then nothing waits
             return
+        cause = f"Unless they are away, {own} shows another history than theirs: {remedy}"
+        if away := self._away():
+            cause = f"Not heard lately: {', '.join(away)}"
         self._reporter.note(
             "unconfirmed",
             f"{what_waits} until {needed or self.missing(())} other validators see the same as this node. "
-            f"Unless they are away, {own} shows another history than theirs: {remedy}",
+            f"{cause}",
             self._chain.view.opened_at,
         )
+
+    def _away(self) -> list[str]:
+        """Return the names of the validators that have been silent for AWAY_SECONDS; none in a simulation."""
+        sights = self._transport.sights() if isinstance(self._transport, NodeTransport) else ()
+        committee = self._last_confirmed().committee
+        silent = (one for one in sights if one.silent is None or one.silent > AWAY_SECONDS)
+        return [one.name for one in silent if one.index in committee]
 
     def _last_confirmed(self) -> Epoch:
         """Return the newest epoch that was confirmed, or whose configuration and validators a file lists."""

@@ -17,6 +17,7 @@ def written_column(variable: Variable) -> dict[str, Any]:
     ends = [_number(end) for end in (variable.low, variable.high) if end is not None and not is_any_date]
     entry: dict[str, Any] = {"expression": variable.expression, "range": ends, "levels": [*variable.levels]}
     entry |= {"skewed": variable.skewed, "date": variable.is_date, "visit": variable.visit}
+    entry |= {"label": variable.label, "unit": variable.measured_in}
     return {key: value for key, value in entry.items() if value}
 
 

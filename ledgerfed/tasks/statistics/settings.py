@@ -140,7 +140,7 @@ def _values(variable: Variable) -> Iterator[str]:
     if variable.is_date:
         yield "a date"
     elif variable.low is not None and variable.high is not None:
-        yield f"{_number(variable.low)} to {_number(variable.high)}"
+        yield f"{_number(variable.low)} to {_number(variable.high)} {variable.measured_in or ''}".rstrip()
     if variable.levels:
         yield ", ".join(variable.levels)
 

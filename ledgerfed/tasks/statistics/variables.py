@@ -19,7 +19,8 @@ from ledgerfed.protocol.analysis_plan import LARGEST, MILLION, Variable
 from ledgerfed.tasks.statistics.levels import no_and_yes, number_of
 
 Codebook = Mapping[str, Variable]
-_KEYS: Final = ("range", "levels", "skewed", "date", "expression", "visit")
+_KEYS: Final = ("range", "levels", "skewed", "date", "expression", "visit", "label", "unit")
+_WORDS: Final = {"label": "label", "unit": "measured_in"}
 _DATES: Final = (-25_567, 84_006)
 """The years 1900 to 2199, in days since 1970."""
 _ENTRIES: Final = '{range = [LOW, HIGH]} or {levels = ["FIRST", "SECOND"]}'
@@ -168,8 +169,9 @@ def variable_of(name: str, entry: object) -> Variable:
         raise InvalidValueError(
             f"the column {name!r} has {entry!r:.80}; date is true or false, and a derived column has no visit"
         )
+    words = {field: str(entry[key]) for key, field in _WORDS.items() if key in entry}
     variable = Variable(
-        name, low, high, levels, skewed, entry.get("expression"), entry.get("date") is True, visit
+        name, low, high, levels, skewed, entry.get("expression"), entry.get("date") is True, visit, **words
     )
     require_consistent(variable)
     return variable

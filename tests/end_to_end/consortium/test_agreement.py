@@ -43,7 +43,7 @@ def started(sites):
     return sites.record("south", "visits")
 
 
-def test_a_study_waits_for_the_silent_until_its_deadline_or_its_proposers_word(sites):
+def test_a_study_waits_for_the_silent_until_its_deadline_or_an_approvers_word(sites):
     record = proposed(sites, approvers=("north", "east", "west"))
     everybody, deadline = record.proposal.invited, record.proposal.deadline
     assert record.waits_for(sites.address("coast"))
@@ -51,9 +51,9 @@ def test_a_study_waits_for_the_silent_until_its_deadline_or_its_proposers_word(s
     members = tuple(map(sites.address, ("south", "north", "east", "west")))
     assert record.due_charter(everybody, deadline).members == members
     assert record.due_charter(members, 0).members == members  # the silent one was removed
-    with pytest.raises(ConflictError, match="only the member that has proposed"):
-        hurry_study(sites.home("north"), "visits")
-    assert hurry_study(sites.home("south"), "visits").due_charter(everybody, 0).members == members
+    with pytest.raises(ConflictError, match="only a member that has approved"):
+        hurry_study(sites.home("coast"), "visits")
+    assert hurry_study(sites.home("north"), "visits").due_charter(everybody, 0).members == members
 
 
 def test_an_approval_holds_only_for_as_many_members_as_it_says(sites):

@@ -156,8 +156,8 @@ def test_a_restored_proposer_hears_its_partners_before_it_starts_a_study(sites):
     with open_store(sites.home("south")) as store:
         assert may_start(store.journal, charter, heard=())
         store.journal.mark_restored(with_chain=False)
-        assert not may_start(store.journal, charter, heard=[sites.address("east")])
-        assert may_start(store.journal, charter, heard=[sites.address("north")])
+        assert not may_start(store.journal, charter, heard=[charter.members[0], sites.address("east")])
+        assert may_start(store.journal, charter, heard=[charter.members[0], sites.address("north")])
 
 
 def test_an_upgrade_waits_until_the_members_studies_are_over(sites):

@@ -182,8 +182,8 @@ def test_a_study_starts_early_only_with_enough_approvals(proposed):
     for name in ("south", "east", "west"):
         lf.consortium(proposed.home(name)).studies["visits"].approve(TABLES / f"{name}.csv")
     proposed.share()
-    assert "it waits for coast until" in study.status.detail
-    assert "the node of north starts it" in study.start().detail
+    assert "it waits for coast. `ledgerfed study start visits`" in study.status.detail
+    assert "the node of north to start it" in study.start().detail
 
 
 def test_a_site_corrects_its_files_after_the_start_and_signs_nothing(two, tmp_path):

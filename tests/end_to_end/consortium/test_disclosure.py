@@ -43,7 +43,7 @@ def test_statistics_name_their_columns_and_what_holds_with_all_and_with_the_fewe
     said = words(found)
     assert "pulse" not in said
     assert "anonymous" not in said
-    assert "the one other member, if the study starts with its fewest members" in said
+    assert "the one other member, if the study has its fewest members" in said
     assert "a sum of two hides nothing" in said
     assert "there is no differential privacy" in said
     assert "each site's size" in said

@@ -127,7 +127,7 @@ def test_a_second_start_runs_nothing_and_is_told(pair):
     (record,) = pair.send(start=start_of(charter_of(members=range(3)), contract=b"\x08" * 20))
     assert (record.federation.contract, len(record.founders)) == (b"\x07" * 20, 4)
     (said,) = pair.refused
-    assert "has signed two starts" in said
+    assert "has two starts" in said
 
 
 @pytest.mark.threat("A4")

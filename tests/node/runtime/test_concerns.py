@@ -113,7 +113,7 @@ def test_a_fixed_roster_waits_for_each_member_with_rows_and_for_no_other() -> No
     node = replace(NODE, standing=with_roster())
     assert said(replace(node, away=frozenset({4}))) == {}
     (found,) = said(replace(node, away=frozenset({1, 4}))).values()
-    assert found.startswith("Every sum needs all 4 members of the roster. Not heard: south. Nothing is lost")
+    assert found.startswith("Every sum needs all 4 members of the roster. Not heard: south. The plan goes on")
 
 
 def test_a_member_of_size_0_does_not_stand_in_for_one_that_is_held_back() -> None:

@@ -61,3 +61,21 @@ def run_in_shell(script: str, directory: Path, seconds: float = 3 * PATIENCE) ->
         env={**os.environ, "PATH": f"{programs}:{os.environ['PATH']}"},
     )
     return Ended(done.returncode, done.stdout, done.stderr)
+
+
+def until_said(words: str, times: int, nodes: int, seconds: int = 900) -> str:
+    """Return a shell line that waits for words in the file `said`; it fails once a node has ended."""
+    alive = f"[ $(jobs -pr | wc -l) -ge {nodes} ]; [ $SECONDS -lt {seconds} ]"
+    return f"until [ $(grep -c '{words}' said) -ge {times} ]; do {alive}; sleep 0.5; done\n"
+
+
+def waiting_for_nodes(script: str, nodes: int) -> str:
+    """Return a tutorial's commands with the waits that it asks for before and after each proposal."""
+    founded = until_said(f"^node [0-9]* of {nodes} in the federation", nodes, nodes)
+    script = script.replace("ledgerfed study propose", founded + "ledgerfed study propose", 1)
+
+    def heard(proposal: re.Match[str]) -> str:
+        is_signed = "--purpose" in proposal[0]
+        return proposal[0] + until_said(f"proposes the study .{proposal[1]}", nodes - 1, nodes) * is_signed
+
+    return re.sub(r"^ledgerfed study propose (\S+)(?:.*\\\n)*.*\n", heard, script, flags=re.MULTILINE)

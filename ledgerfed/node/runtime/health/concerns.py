@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -18,6 +19,7 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
 from ledgerfed.membership.studies.policy import read_policy
+from ledgerfed.membership.studies.waiting import HOUR, Awaits, Wait
 from ledgerfed.node.runtime.chain.watch import ChainSight
 from ledgerfed.node.runtime.health.standing import (
     Abort,
@@ -31,7 +33,15 @@ from ledgerfed.node.runtime.health.standing import (
 from ledgerfed.node.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
 from ledgerfed.node.runtime.studies.choosing import is_bare
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
-from ledgerfed.node.runtime.studies.overview import DAMAGED, StudySummary, study_overview
+from ledgerfed.node.runtime.studies.overview import (
+    DAMAGED,
+    Part,
+    StudySummary,
+    awaited_in_words,
+    study_overview,
+    summary_named,
+    way_out_in_words,
+)
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.store.names import read_names
@@ -43,10 +53,12 @@ RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-
 TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
 STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
-LINK_FAILS: Final = "link-fails"
+LINK_FAILS, STUDY_UNSTARTED = "link-fails", "study-unstarted"
 POLICY_DAMAGED: Final = "policy-damaged"
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
+STARTING_SECONDS: Final = 20
+"""So long the deployment of a study is no concern."""
 FULL_BYTES: Final = 1 << 18
 """With less room than this, the documents of a round do not fit."""
 TITLES: Final = {
@@ -67,6 +79,7 @@ TITLES: Final = {
     STUDY_FAILS: "A study fails at this site.",
     STUDY_HELD_UP: "A study certifies no rounds.",
     STUDY_WAITS: "A proposed study waits for this site's answer.",
+    STUDY_UNSTARTED: "A proposed study cannot start.",
 }
 """Each kind of concern in a sentence that names nobody."""
 _ABSENCES: Final = {
@@ -84,6 +97,8 @@ _FAILURES: Final = {
 }
 _OF_ROUNDS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT, NODE_SITS_OUT)
 """These do not concern a consortium without a root study, which has no rounds."""
+_OF_OTHERS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, MEMBERS_SIT_OUT, STUDY_HELD_UP, STUDY_UNSTARTED)
+"""These are not told while the chain is away: its host also passes the members' messages on."""
 _ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
 
 
@@ -119,11 +134,13 @@ def concerns_in(
     has the worst concern of each study.
     """
     if is_study(home):
-        found = _of_study(home, chain, standing, at_home=at_home)
+        found = _of_study(home, chain, standing, _wait_of(home), at_home=at_home)
     else:
         found = _of_contract(home, chain, standing, at_home=at_home)
         found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
         found += tuple(_for_reader(one, at_home) for one in _of_policy(home))
+    if any(one.kind == CHAIN_AWAY for one in found):
+        found = tuple(one for one in found if one.kind not in _OF_OTHERS)
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
@@ -134,7 +151,12 @@ def concerns_in(
 
 
 def _of_study(
-    folder: Path, chain: ChainSight | None, standing: LedgerSummary | None, *, at_home: bool
+    folder: Path,
+    chain: ChainSight | None,
+    standing: LedgerSummary | None,
+    wait: Wait | None,
+    *,
+    at_home: bool,
 ) -> tuple[Concern, ...]:
     """Return the concerns of one study, with remedies that name it; none once it has ended here."""
     condition, name = study_condition(folder), folder.resolve().name
@@ -143,7 +165,15 @@ def _of_study(
     found = _of_contract(folder, chain, standing, at_home=at_home)
     if condition.node_runs:
         found = tuple(one for one in found if one.kind != NODE_STOPPED)
+    if condition.is_final:
+        found = tuple(one for one in found if one.kind in (NODE_STOPPED, CHAIN_AWAY))
     reason = condition.reason.rstrip(".")
+    way_out = "" if wait is None or wait.awaits is Awaits.SITE else f"{way_out_in_words(wait)}."
+    if way_out:
+        found = tuple(
+            replace(one, remedy=f"{one.remedy} {way_out}") if one.stops and one.kind in _OF_OTHERS else one
+            for one in found
+        )
     if condition.state is StudyState.FAILED:
         remedy = (
             f"Mend that; the node tries again by itself. `ledgerfed study approve {name} TABLE` corrects "
@@ -153,11 +183,17 @@ def _of_study(
             _for_reader(Concern(STUDY_FAILS, f"It fails here: {reason}.", remedy, stops=True), at_home),
         )
     elif condition.state is StudyState.PAUSED:
-        remedy = "Its results so far stay."
+        remedy = f"Its results so far stay. {way_out}".strip()
         found = (Concern(STUDY_HELD_UP, f"It is paused: {reason}.", remedy, stops=True), *found)
     return tuple(
         replace(one, what=in_study(one.what, name), remedy=in_study(one.remedy, name)) for one in found
     )
+
+
+def _wait_of(folder: Path) -> Wait | None:
+    with suppress(LedgerFedError):  # its condition has that error
+        return summary_named(folder, folder.resolve().name).wait
+    return None
 
 
 def _of_studies(home: Path, *, at_home: bool) -> Iterator[Concern]:
@@ -186,10 +222,12 @@ def _worst_of(study: StudySummary) -> Concern | None:
     named = f"The study {study.name!r}"
     if study.state == DAMAGED:
         return Concern(STUDY_FAILS, f"{named} is damaged here.", f"{study.detail}.", stops=True)
-    if study.waits is not None:
+    if study.part is Part.ASKED and study.waits is not None:
         what = f"{named}, which {study.proposer} proposes, waits for this site's answer."
         return Concern(STUDY_WAITS, what, f"`{study.waits}` says what it needs.", since=study.proposed_at)
-    own = _of_study(study.folder, None, None, at_home=True)
+    if study.contract is None:
+        return _of_proposal(study)
+    own = _of_study(study.folder, None, None, study.wait, at_home=True)
     stopping = [one for one in own if one.stops and one.kind not in (NODE_STOPPED, CHAIN_AWAY)]
     for one in stopping:
         if one.kind == STUDY_FAILS:
@@ -197,6 +235,19 @@ def _worst_of(study: StudySummary) -> Concern | None:
     for one in stopping:
         return replace(one, kind=STUDY_HELD_UP, what=f"{named} is held up. {one.what}", stops=False)
     return None
+
+
+def _of_proposal(study: StudySummary) -> Concern | None:
+    """Return why a proposal that this site has answered does not start, if more than time is needed."""
+    wait = study.wait
+    if wait is None or study.part is not Part.APPROVED:
+        return None
+    if wait.awaits is Awaits.ANSWERS and time.time() < (study.deadline or 0):
+        return None
+    if wait.awaits is Awaits.START and time.time() < wait.until - HOUR + STARTING_SECONDS:
+        return None
+    what = f"The study {study.name!r} does not start: {awaited_in_words(wait)}."
+    return Concern(STUDY_UNSTARTED, what, f"{way_out_in_words(wait)}.", members=wait.awaited)
 
 
 def _for_reader(concern: Concern, at_home: bool) -> Concern:
@@ -313,8 +364,7 @@ def _held_up(roster: RosterSummary | None, away: frozenset[int], name: Names) ->
             QUORUM_MISSING,
             f"Every sum needs all {len(roster.summands)} members of the roster. Not heard: "
             f"{listed(silent, name)}.",
-            "Nothing is lost: the plan goes on once they start their nodes with `ledgerfed up`. `ledgerfed "
-            "peers` shows the links to them.",
+            "The plan goes on once they start their nodes with `ledgerfed up`.",
             stops=True,
             members=tuple(map(name, sorted(silent))),
         )

@@ -174,7 +174,8 @@ class NodeSight:
     `away` are the members that it does not hear; `obstacle` says why it cannot follow the epoch's rules.
     `note` is the whole document. So many rounds are `certified`, and the task `is_finished` if further ones
     would add nothing. `failure` says why a study does not run here; from one it `is_out` after its removal.
-    `objection` says why the terms in force, or the site's limits, keep the member from sending.
+    `objection` says why the terms in force, or the site's limits, keep the member from sending. The node
+    saw the newest certified round first at the Unix time `certified_at`; 0 if it has not noted that.
     """
 
     age: int
@@ -190,6 +191,7 @@ class NodeSight:
     failure: str = ""
     is_out: bool = False
     objection: str = ""
+    certified_at: int = 0
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -210,6 +212,7 @@ def read_sight(home: Path) -> NodeSight | None:
             failure=str(note.get("failure", "")),
             is_out=bool(note.get("is_out")),
             objection=str(note.get("objection", "")),
+            certified_at=int(note.get("certified_at", 0)),
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

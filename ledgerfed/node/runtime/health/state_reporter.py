@@ -59,6 +59,7 @@ class StateReporter:
         before = read_sight(home)
         self._standing = None if before is None else before.standing
         self._certified = 0 if before is None else before.certified
+        self._certified_at = 0 if before is None else before.certified_at
         self._is_finished = before is not None and before.is_finished
         self._judged: object = None
         self.failure, self.is_out = "", before is not None and before.is_out
@@ -105,7 +106,8 @@ class StateReporter:
                 agent.view, attendance.verdicts(), roster_summary(agent.node), attendance.finish()
             )
             self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
-            self._certified = len(agent.view.certified)
+            if self._certified != len(agent.view.certified):
+                self._certified, self._certified_at = len(agent.view.certified), int(time.time())
             self._judge_end(agent)
             self._obstacle = agent.node.chain.obstacle
             self._under_way = agent.under_way()
@@ -155,6 +157,7 @@ class StateReporter:
             facts = {
                 "stopped": stopped,
                 "certified": self._certified,
+                "certified_at": self._certified_at,
                 "is_finished": self._is_finished,
                 "failure": self.failure,
                 "objection": self._objection,

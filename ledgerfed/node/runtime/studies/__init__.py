@@ -10,16 +10,16 @@ folder `studies/NAME/` that is a node's directory without key, join endpoint and
 2. Nodes exchange the signed documents, and keep them (`exchange.py`, `membership/studies/book.py`).
 3. A site reads what would leave it and where its patients are. Its policy may decline (`disclosing.py`,
    `overlap.py`, `declining.py`).
-4. The approvals become the charter, and the proposer deploys (`membership/studies/record.py`,
-   `deploying.py`).
+4. The approvals become the charter, and an approver deploys (`membership/studies/record.py`,
+   `deploying.py`). Whatever waits has a way out (`membership/studies/waiting.py`, `lacking.py`).
 5. Each approver derives the configuration, and compares it with the deployment
    (`membership/studies/genesis.py`).
 6. A thread plays the rounds, within the site's limits. A few studies begin rounds at a time (`study_node.py`,
    `limits.py`, `turns.py`).
 7. Its messages are encrypted for its members, and travel on the consortium's links
    (`transport/study_transport.py`, `transport/study_cipher.py`).
-8. Nodes vote out those who leave. A quorum closes the study, and each site writes its final bundle
-   (`membership/studies/departures.py`, `closing.py`, `final_bundle.py`).
+8. Nodes vote out those who leave. A complete plan rests. A quorum closes the study, and each site writes its
+   final bundle (`shrinking.py`, `resting.py`, `closing.py`, `final_bundle.py`).
 9. An auditor checks the charter against the configuration (`audit/charter.py`).
 
 Internal: it may change in any release.

@@ -1,7 +1,8 @@
 """A running node's part in agreeing on studies. It has a thread of its own, so no training delays it.
 
 Rules:
-- the proposer's node deploys a study once its charter is due;
+- the proposer's node deploys a study once its charter is due. Another approver's does when its member says
+  so, or in its turn once the proposer's has not for an hour (`studies.waiting`);
 - a node declines what is against its site's policy, and starts no such study of its own;
 - a node takes a study up only if its member has approved it here;
 - a study that is closed gets its final bundle;
@@ -22,6 +23,7 @@ from ledgerfed.ledger.rpc import pausing_by
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.studies.waiting import turns_to_wait
 from ledgerfed.node.runtime.control import Stopped
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
@@ -37,6 +39,8 @@ from ledgerfed.store.study_folders import study_held
 
 POLL_SECONDS: Final = 0.5
 FIRST_RETRY, LONGEST_RETRY = 0.5, 60.0
+TURN_SECONDS, TURN_BLOCKS = 15.0, 10
+"""The longer of the two is one node's turn to deploy a study, and to tell the others."""
 _SAID: Final = {
     Stance.APPROVE: "approves",
     Stance.DECLINE: "declines",
@@ -47,7 +51,7 @@ _SAID: Final = {
 
 @contextmanager
 def agreement_duty(running: Running) -> Iterator[DutyStep]:
-    """Exchange the studies' documents, start those of this member, and take up those that it has approved."""
+    """Exchange the studies' documents, start those that are due, and take up those that it has approved."""
     agreement = _Agreement(running)
     thread = threading.Thread(target=agreement.run, name="study agreement", daemon=True)
     thread.start()
@@ -79,6 +83,7 @@ class _Agreement:
         self._asked: set[str] = set()
         self._told = {record.name: record for record in self._book.read().values()}
         self._retries: dict[str, tuple[float, float]] = {}
+        self._due_since: dict[str, float] = {}
 
     def note_members(self) -> None:
         """Take the members from the chain; only the node's own thread may read its view."""
@@ -121,15 +126,17 @@ class _Agreement:
         tell, folder = self._control.tell, record.folder
         self.bundles.look(record)
         record = self._declining.answered(record)
-        is_own = record.proposal.author == self._me
-        charter = record.due_charter(self._present, int(time.time())) if is_own else None
-        if charter is not None and self._may_start(record, charter):
+        charter = record.due_charter(self._present, int(time.time()))
+        if self._has_turn(record, charter) and charter is not None and self._may_start(record, charter):
             start = deploy_study(self._running, record, charter, self._control.pause)
             record = self._book.record_in(folder)
             if record.stage is Stage.PROPOSED:  # its member may have withdrawn it meanwhile
                 self._book.add_start(record, start)
                 record = self._book.record_in(folder)
         if not self._has_part(record) or (folder / FOUNDED).exists():
+            return
+        is_own = record.start is not None and record.start.author(record.proposal) == self._me
+        if is_own and not self._exchange.is_shared(record, self._me, self._present):
             return
         if (folder / JOINED).exists():
             with suppress(BlockingIOError), study_held(folder, wait=False):
@@ -142,10 +149,19 @@ class _Agreement:
             remedy = f"name them again with `ledgerfed study approve {record.name} TABLE`, or leave the study"
             tell.once("trouble", f"{said}; {remedy}", study=record.name)
 
+    def _has_turn(self, record: StudyRecord, charter: Charter | None) -> bool:
+        now = int(time.time())
+        turns = None if charter is None else turns_to_wait(record, charter, self._present, self._me, now)
+        if turns is None:
+            self._due_since.pop(record.name, None)
+            return False
+        turn = max(TURN_SECONDS, TURN_BLOCKS * record.proposal.block_millis / 1000)
+        return time.monotonic() >= self._due_since.setdefault(record.name, time.monotonic()) + turns * turn
+
     def _may_start(self, record: StudyRecord, charter: Charter) -> bool:
         caught_up = self._exchange.caught_up()
         heard = [address for index, address in enumerate(self._present) if index in caught_up]
-        if may_start(self._running.store.journal, charter, heard):
+        if may_start(self._running.store.journal, charter, [self._me, *heard]):
             return True
         said = f"this directory was restored, and asks the members of {record.name!r} whether it has started"
         self._control.tell.once("waiting", f"{said}; their nodes must run", study=record.name)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
@@ -42,6 +42,7 @@ from ledgerfed.node.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
+from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.site_view import admitted, require_allowed
 from ledgerfed.node.runtime.task import task_for, task_named
 from ledgerfed.protocol.canonical import canonical_json
@@ -90,8 +91,10 @@ class Offer:
 class Contribution:
     """What a site brings to a study; the fields are those of a `Partner`.
 
-    Its approval holds for a study of at `least` so many members. It accepts that the difference from an
+    Its approval holds for a study of at `least` so many members, also fewer than the proposal asks for; None
+    leaves the number as it is. It accepts that the difference from an
     earlier study shows the figures of the members named in `expose`, and of those that it has named before.
+    If it `keeps_rows`, an approval that stands is signed again with that number, and no file is read.
     """
 
     source: Source
@@ -100,8 +103,9 @@ class Contribution:
     family: str | None = None
     other_size: bool = False
     task: str | None = None
-    least: int = FEWEST_IN_STUDY
+    least: int | None = None
     expose: Sequence[str] = ()
+    keeps_rows: bool = False
 
 
 def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
@@ -204,8 +208,19 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     record = _named(book, name)
     _require_open(record, signer.address)
     proposal, folder, exposed = record.proposal, record.folder, _exposed(file, brought.expose)
-    _require_least(brought.least, len(proposal.invited))
-    require_allowed(book.home, name, Outline.proposed(proposal), len(proposal.invited))
+    least, lowers = _least_of(record, signer.address, brought.least, read_policy(book.home).least_members)
+    require_allowed(book.home, name, Outline.proposed(proposal), len(record.invited))
+    if (
+        brought.keeps_rows
+        and (given := record.newest(signer.address))
+        and given.answer.stance is Stance.APPROVE
+    ):
+        if (given.answer.least, given.answer.lowers) != (least, lowers):
+            kept: dict[str, Any] = {"stake": given.answer.stake, "exposes": given.answer.exposes}
+            book.add_answer(
+                record, _signed(signer, record, Stance.APPROVE, least=least, lowers=lowers, **kept)
+            )
+        return book.record_in(folder)
     require_named(proposal.task, brought.task)
     _require_true_chain(book.home, record)
     settings, config = settings_of(proposal), planned_configuration(proposal)
@@ -232,20 +247,20 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
     record = book.record_in(folder)
     _require_open(record, signer.address)  # it may have started while the files were read
-    least = max(brought.least, read_policy(book.home).least_members)
     needs_vote = settings.agrees_on_sizes and record.start is not None  # its node names the vote
-    is_signed = _is_approved(record, signer.address, None if needs_vote else stake, least)
+    is_signed = _is_approved(record, signer.address, None if needs_vote else stake)
     with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
         remember(folder, startup)
         newest = record.newest(signer.address)
         before = newest.answer.exposes if newest and newest.answer.stance is Stance.APPROVE else ()
         if is_signed and newest is not None:  # any other would take a member out of a study that has started
-            stake, least = newest.answer.stake, newest.answer.least
+            stake = newest.answer.stake
+            is_signed = (newest.answer.least, newest.answer.lowers) == (least, lowers)
         else:
             _report_size(stake, settings, tell)
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
-            approval = _signed(signer, record, Stance.APPROVE, stake=stake, least=least, exposes=exposes)
-            book.add_answer(record, approval)
+            said: dict[str, Any] = {"stake": stake, "least": least, "lowers": lowers, "exposes": exposes}
+            book.add_answer(record, _signed(signer, record, Stance.APPROVE, **said))
     return book.record_in(folder)
 
 
@@ -290,16 +305,60 @@ def hurry_study(home: Path, name: str) -> StudyRecord:
     book = StudyBook(home)
     file, signer = _member_of(book.home)
     record = _named(book, name)
-    if signer.address != record.proposal.author:
-        raise ConflictError(f"only the member that has proposed {name!r} can start it; ask that one")
-    if record.stage is not Stage.PROPOSED:
-        raise ConflictError(f"{name!r} is {record.stage} already")
-    if record.possible_charter(file.addresses) is None:
-        raise ConflictError(
-            f"too few members have approved {name!r}; `ledgerfed study show {name}` says who is missing"
-        )
+    _require_approver(record, signer.address, "start it")
+    if (charter := record.possible_charter(file.addresses)) is None or signer.address not in charter.members:
+        raise ConflictError(f"too few members have approved {name!r}: {summary_named(home, name).detail}")
     book.hurry(record)
     return book.record_in(record.folder)
+
+
+def invite_to_study(home: Path, name: str, guests: Sequence[str]) -> StudyRecord:
+    """Sign that this member's approval of a proposal also holds with these further members.
+
+    Raises:
+        ConflictError: the study has started, or this member has not approved it.
+        LedgerFedError: a name is no member's, or the settings allow no more members.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    record = _named(book, name)
+    approval = _require_approver(record, signer.address, "invite to it")
+    named = _addresses(file, guests)
+    for address in {*named} & {*record.proposal.invited}:
+        who = file.names[file.addresses.index(address)]
+        raise ConflictError(f"{who} is invited to {name!r} already, and can approve it until it starts")
+    if invites := {*named} - {*approval.invites}:
+        configuration_for(record.proposal, len({*record.invited, *named}))
+        said = {key: getattr(approval, key) for key in ("stake", "least", "lowers", "exposes")}
+        book.add_answer(record, _signed(signer, record, Stance.APPROVE, invites=invites, **said))
+    return book.record_in(record.folder)
+
+
+def _require_approver(record: StudyRecord, member: bytes, does: str) -> Answer:
+    """Return a member's approval of a study that has not started; ConflictError: there is none."""
+    if record.stage is not Stage.PROPOSED:
+        raise ConflictError(f"{record.name!r} is {record.stage} already")
+    if (newest := record.newest(member)) is None or newest.answer.stance is not Stance.APPROVE:
+        raise ConflictError(f"only a member that has approved {record.name!r} can {does}; ask one that has")
+    return newest.answer
+
+
+def _least_of(record: StudyRecord, member: bytes, asked: int | None, policy: int) -> tuple[int, bool]:
+    """Return the least number of members in a new approval, and whether it lowers the proposal's.
+
+    Once the study has started, a higher number than before changes nothing.
+    """
+    newest, proposal = record.newest(member), record.proposal
+    kept = (FEWEST_IN_STUDY, False) if newest is None else (newest.answer.least, newest.answer.lowers)
+    if asked is not None:
+        _require_least(asked, len(record.invited))
+    least = max(policy, kept[0] if asked is None else asked)
+    lowers = least < proposal.least and (kept[1] if asked is None else True)
+    if record.start is not None and (asked is None or least >= record.fewest(member)):
+        return kept
+    if lowers:
+        configuration_for(proposal, least)  # the settings must hold with so few
+    return least, lowers
 
 
 def _member_of(home: Path) -> tuple[FederationFile, Signer]:
@@ -328,8 +387,8 @@ def _require_least(least: int, invited: int) -> None:
         )
 
 
-def _is_approved(record: StudyRecord, member: bytes, stake: DeclaredSize | None, least: int) -> bool:
-    """Return whether an approval stands as it would be signed now, or the study has started with it.
+def _is_approved(record: StudyRecord, member: bytes, stake: DeclaredSize | None) -> bool:
+    """Return whether an approval stands with this declared size, or the study has started with it.
 
     Raises:
         ConflictError: it has started, and the approval does not cover this declared size.
@@ -339,7 +398,7 @@ def _is_approved(record: StudyRecord, member: bytes, stake: DeclaredSize | None,
         return False
     signed = newest.answer.stake
     if record.start is None:
-        return (signed, newest.answer.least) == (stake, least)
+        return signed == stake
     if signed is not None and stake is not None and stake.size > signed.size:
         raise ConflictError(
             f"{record.name!r} has started with at most {signed.size} rows of yours, and these files need the "
@@ -402,8 +461,9 @@ def _report_size(stake: DeclaredSize | None, settings: Settings, tell: Reporter)
 
 
 def _require_invited(record: StudyRecord, member: bytes) -> None:
-    if member not in record.proposal.invited:
-        raise ConflictError(f"you are not invited to {record.name!r}; propose a successor if you want a part")
+    if member not in record.invited:
+        remedy = "an approver can invite you" if record.stage is Stage.PROPOSED else "propose a successor"
+        raise ConflictError(f"you are not invited to {record.name!r}; {remedy} if you want a part")
 
 
 def _require_open(record: StudyRecord, member: bytes) -> None:
@@ -415,25 +475,27 @@ def _require_open(record: StudyRecord, member: bytes) -> None:
 
 
 def _signed(
-    signer: Signer,
-    record: StudyRecord,
-    stance: Stance,
-    *,
-    reason: str = "",
-    stake: DeclaredSize | None = None,
-    least: int = FEWEST_IN_STUDY,
-    exposes: tuple[bytes, ...] = (),
+    signer: Signer, record: StudyRecord, stance: Stance, *, invites: Collection[bytes] = (), **said: Any
 ) -> SignedAnswer:
-    earlier = [one.answer.number for one in record.answers if one.answer.author == signer.address]
+    """Return the member's next answer, with further fields; an approval keeps the guests of earlier ones.
+
+    A guest's approval has all guests so far, whom it has seen among those who are invited.
+    """
+    earlier = [one.answer for one in record.answers if one.answer.author == signer.address]
+    guests = (
+        {*invites, *(guest for one in earlier for guest in one.invites)}
+        if stance is Stance.APPROVE
+        else set()
+    )
+    if signer.address not in record.proposal.invited:
+        guests |= {signer.address, *(record.invited if stance is Stance.APPROVE and not earlier else ())}
     answer = Answer(
         proposal=record.proposal.hash(),
         author=signer.address,
-        number=max(earlier, default=0) + 1,
+        number=max((one.number for one in earlier), default=0) + 1,
         stance=stance,
         time=int(time.time()),
-        reason=reason,
-        least=least,
-        stake=stake,
-        exposes=exposes,
+        invites=tuple(sorted(guests - {*record.proposal.invited})),
+        **said,
     )
     return SignedAnswer(answer, signer.sign_digest(study_digest(record.proposal.federation, answer)))

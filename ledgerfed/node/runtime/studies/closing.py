@@ -1,8 +1,8 @@
 """A member closes a study: its vote, the final bundle, and on request erasing what the site holds.
 
 Rules:
-- a quorum's votes close a study for all. A site that has left it, or whose study is finished or paused,
-  closes it for itself at once. Before the start, the proposer withdraws it;
+- a quorum's votes close a study for all. A site that has left it, or whose study is finished, paused, or
+  has waited past its deadline, closes it for itself at once. Before the start, the proposer withdraws it;
 - a request is checked before anything is signed, and a copy is whole before anything is erased;
 - nothing is erased under a study that runs here;
 - every call can be repeated, also after a crash, and goes on where the last one ended.
@@ -31,12 +31,14 @@ from ledgerfed.files import require_spared, write_whole
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.studies.waiting import Awaits
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded, require_home
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.answering import answer_study
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.erasing import erase_study, require_no_input_in
 from ledgerfed.node.runtime.studies.final_bundle import FINAL, FinalBundle, kept_final, write_final
+from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import study_folders, study_held
@@ -170,6 +172,8 @@ def _vote(book: StudyBook, record: StudyRecord, reason: str) -> Closing:
     if record.closing.is_met(record.closers):
         return closing(state="closed", said=f"the study {name!r} is closed, by {votes} members' votes")
     has_ended = study_condition(record.folder).state in (StudyState.FINISHED, StudyState.PAUSED)
+    if (wait := summary_named(book.home, name).wait) is not None:
+        has_ended |= wait.awaits is Awaits.CLOSE or wait.until <= time.time()
     if record.runs_at(me) and not has_ended:
         said = f"your vote to close {name!r} is signed; it has {votes} of the {needed} votes that it needs"
         return closing(state="voted", said=said)

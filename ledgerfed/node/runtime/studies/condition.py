@@ -41,7 +41,7 @@ class StudyCondition:
     """A study's `state`, with a `reason` if it is paused, has failed, or is a finished training.
 
     So many rounds are `certified`, the newest with the number `last_round`. Unless the `node_runs`, this is
-    how things stood when it stopped.
+    how things stood when it stopped. It `is_final` if its plan is complete, so that no round can follow.
     """
 
     state: StudyState
@@ -49,6 +49,7 @@ class StudyCondition:
     certified: int = 0
     last_round: int | None = None
     node_runs: bool = False
+    is_final: bool = False
 
     def document(self) -> dict[str, object]:
         """Return the JSON object."""
@@ -78,6 +79,7 @@ def study_condition(folder: Path) -> StudyCondition:
         certified=0 if sight is None else sight.certified,
         last_round=None if standing is None else standing.last_certified,
         node_runs=node is not None and node.runs,
+        is_final=_is_final(sight),
     )
 
 
@@ -96,7 +98,7 @@ def _agreed(folder: Path, node: NodeSight | None, sight: NodeSight | None) -> tu
         return StudyState.ELSEWHERE, ""
     if not has_files:
         return (StudyState.LEFT if own in record.leavers else StudyState.STARTING), ""
-    if sight is not None and sight.is_out:
+    if sight is not None and (sight.is_out or (own in record.leavers and _is_final(sight))):
         return StudyState.LEFT, ""
     return _shrunk(record, consortium, own, sight)
 
@@ -110,6 +112,11 @@ def _shrunk(
         return StudyState.LEAVING, paused
     is_complete = sight is not None and sight.standing is not None and sight.standing.is_complete
     return (StudyState.PAUSED, paused) if paused and not is_complete else None
+
+
+def _is_final(sight: NodeSight | None) -> bool:
+    roster = None if sight is None or sight.standing is None else sight.standing.roster
+    return roster is not None and roster.is_complete
 
 
 def _noted(sight: NodeSight | None) -> tuple[StudyState, str]:

@@ -39,13 +39,13 @@ class Declining:
     def answered(self, record: StudyRecord) -> StudyRecord:
         """Decline a proposal if the policy is against it; return the study as it is then."""
         policy, proposal, me = self._policy, record.proposal, self._address
-        is_open = record.stage is Stage.PROPOSED and me in proposal.invited
+        is_open = record.stage is Stage.PROPOSED and me in record.invited
         may_decline = is_open and record.stance_of(me) in (None, Stance.APPROVE)
         if not may_decline or policy is None or policy == Policy():
             return record
         if record.folder not in self._outlines:
             self._outlines[record.folder] = Outline.proposed(proposal)
-        objections = [*policy.objections(self._outlines[record.folder], len(proposal.invited))]
+        objections = [*policy.objections(self._outlines[record.folder], len(record.invited))]
         if not objections:
             return record
         reason = f"against the site's policy: {'; '.join(objections)}"

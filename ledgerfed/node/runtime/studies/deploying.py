@@ -1,4 +1,4 @@
-"""From a charter to a study's contract, at its proposer; and from that to a study's files, at each member."""
+"""From a charter to a study's contract, at one approver; and from that to a study's files, at each member."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ CHOSEN: Final = "charter.chosen"
 def deploy_study(
     running: Running, record: StudyRecord, charter: Charter, pause: Callable[[float], None]
 ) -> SignedStart:
-    """Deploy the contract of a study that this node's member has proposed, and return its signed start.
+    """Deploy the contract of a study that this node's member has approved, and return its signed start.
 
     Raises what `ledger.deployment.deploy` raises, and InvalidValueError if the settings do not fit.
     """

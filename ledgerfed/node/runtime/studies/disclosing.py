@@ -75,6 +75,11 @@ class Size:
     summands: int | None = None
     notes: tuple[str, ...] = ()
 
+    @property
+    def colluding(self) -> str:
+        """Who can read this site's hidden update."""
+        return _colluders(self.colluders or 0, self.members)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StudyDisclosure:
@@ -115,6 +120,31 @@ class StudyDisclosure:
         )
         return tuple(section for section in found if section.lines)
 
+    def brief(self) -> dict[str, str]:
+        """Return the five answers on which a site can decide, by question; the `sections` have all."""
+        sizes = " to ".join(str(count) for count in sorted({size.members for size in self.sizes}))
+        if not self.is_complete:
+            leaves = sees = "not known; assume that the study's members read all that its code sends"
+        elif self.privacy == OPEN:
+            leaves, sees = "updates that are computed from its rows", f"each of the study's {sizes} members"
+        else:
+            leaves = (
+                f"shares of its figures, from which the study's {sizes} members learn sums over all sites"
+            )
+            sees = f"only {min(self.sizes, key=lambda size: size.colluders or 0).colluding}"
+        risk = (
+            "there is no differential privacy, so results may show that a patient took part"
+            if self.epsilon is None
+            else f"results have differential privacy with epsilon {self.epsilon}"
+        )
+        return {
+            "What is read": "; ".join(map(str, self.reads)),
+            "What is computed": "; ".join(self.results) or f"a model of the task {self.task}",
+            "What leaves this site": leaves,
+            "Who can see this site's own figures": sees,
+            "What is at risk": f"{risk}. This site can leave at any time, but what it has sent stays",
+        }
+
     def lines(self) -> list[str]:
         """Return the `sections` for a terminal."""
         return [line for one in self.sections() for line in (f"{one.title}:", *map("  {}".format, one.lines))]
@@ -124,20 +154,26 @@ class StudyDisclosure:
         return asdict(self)
 
 
-def disclosure_of(record: StudyRecord, named: str | None = None) -> StudyDisclosure:
-    """Return the disclosure of a study; `named` is the task that the member has named, if any."""
-    task = record.proposal.task
+def disclosure_of(record: StudyRecord, named: str | None = None, least: int | None = None) -> StudyDisclosure:
+    """Return the disclosure of a study; `named` is the task that the member has named, if any.
+
+    `least` is the fewest members of the site's approval; by default the proposal's.
+    """
+    task, counts = record.proposal.task, _counts(record, least or record.proposal.least)
     if not may_load(record, named):
         return _unknown(
             record,
+            counts,
             f"{task!r} is no task of this release, and no plug-in is loaded unless you name it; if you trust "
             f"its code, install it and add --task {task}",
         )
     try:
-        sizes = _sizes(record)
+        sizes = _sizes(record, counts)
         use = task_for(sizes[0][2]).data_use(sizes[0][2])
     except LedgerFedError as error:
-        return _unknown(record, f"its settings cannot be used here, so it cannot be approved: {error}")
+        return _unknown(
+            record, counts, f"its settings cannot be used here, so it cannot be approved: {error}"
+        )
     return _known(use, sizes)
 
 
@@ -146,24 +182,22 @@ def may_load(record: StudyRecord, named: str | None) -> bool:
     return record.proposal.task in (*BUILT_IN, named) or (record.folder / JOINED).exists()
 
 
-def _counts(record: StudyRecord) -> list[tuple[str, int]]:
-    if record.start is not None:
-        return [("as it started", len(record.founders))]
-    everybody, least = len(record.proposal.invited), record.proposal.least
-    return [
-        ("all who are invited", everybody),
-        *[("the fewest that can start it", least)] * (least < everybody),
-    ]
+def _counts(record: StudyRecord, least: int) -> list[tuple[str, int]]:
+    most = len(record.invited if record.start is None else record.founders)
+    fewest = "the fewest that can start it" if record.start is None else "the fewest that this site accepts"
+    whole = "all who are invited" if record.start is None else "as it started"
+    return [(whole, most), *[(fewest, least)] * (least < most)]
 
 
-def _sizes(record: StudyRecord) -> list[tuple[str, int, FederationConfig]]:
+def _sizes(record: StudyRecord, counts: Sequence[tuple[str, int]]) -> list[tuple[str, int, FederationConfig]]:
     """Return the configurations that the study has, or may begin with."""
+    if record.charter is None:
+        planned_configuration(record.proposal)
+    sizes = [(when, members, configuration_for(record.proposal, members)) for when, members in counts]
     if (file := founded(record.folder)) is not None:
-        return [("the rules in force", len(file.places), file.config)]
-    if (charter := record.charter) is not None:
-        return [(when, members, configuration_of(charter)) for when, members in _counts(record)]
-    planned_configuration(record.proposal)
-    return [(when, members, configuration_for(record.proposal, members)) for when, members in _counts(record)]
+        fewer = (size for size in sizes[1:] if size[1] < len(file.places))
+        return [("the rules in force", len(file.places), file.config), *fewer]
+    return sizes if record.charter is None else [(*counts[0], configuration_of(record.charter)), *sizes[1:]]
 
 
 def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> StudyDisclosure:
@@ -180,13 +214,16 @@ def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> 
         results=use.results,
         leaves=tuple(dict.fromkeys(held)),
         how_often=use.how_often,
-        readers=(*_insiders(configs), *_outsiders(has_sizes=bool(configs[0].roster))),
+        readers=(
+            *_insiders(configs, [members for _, members, _ in sizes]),
+            *_outsiders(has_sizes=bool(configs[0].roster)),
+        ),
         sizes=tuple(_size(*size) for size in sizes),
         limits=(*_limits(outline), _FOR_GOOD),
     )
 
 
-def _unknown(record: StudyRecord, why: str) -> StudyDisclosure:
+def _unknown(record: StudyRecord, counts: Sequence[tuple[str, int]], why: str) -> StudyDisclosure:
     outline = Outline.proposed(record.proposal)
     stated = f"its settings state {outline.mode}" + (
         f", epsilon {outline.epsilon}" if outline.epsilon else ""
@@ -203,7 +240,7 @@ def _unknown(record: StudyRecord, why: str) -> StudyDisclosure:
             Reader("members", "the study's members", "count on their reading all that this site sends"),
             *_outsiders(has_sizes=True),
         ),
-        sizes=tuple(Size(when=when, members=n, notes=planned_caveats(n)) for when, n in _counts(record)),
+        sizes=tuple(Size(when=when, members=n, notes=planned_caveats(n)) for when, n in counts),
         limits=(why, _FOR_GOOD),
     )
 
@@ -221,7 +258,7 @@ def _size(when: str, members: int, config: FederationConfig) -> Size:
     )
 
 
-def _insiders(configs: Sequence[FederationConfig]) -> Iterator[Reader]:
+def _insiders(configs: Sequence[FederationConfig], members: Sequence[int]) -> Iterator[Reader]:
     """Yield who reads the study's messages and documents; the last configuration has the fewest members."""
     if configs[0].privacy is None:
         yield Reader("members", "the study's members", "every update of this site, and the results")
@@ -229,8 +266,10 @@ def _insiders(configs: Sequence[FederationConfig]) -> Iterator[Reader]:
     else:
         yield Reader("members", "the study's members", "every sum, who took part in it, and the results")
         most, fewest = configs[0].readers, configs[-1].readers
-        if_small = f"; {_colluders(fewest)}, if the study starts with its fewest members" * (fewest < most)
-        yield Reader("colluders", _colluders(most), f"this site's own updates{if_small}")
+        if_small = f"; {_colluders(fewest, members[-1])}, if the study has its fewest members" * (
+            fewest < most
+        )
+        yield Reader("colluders", _colluders(most, members[0]), f"this site's own updates{if_small}")
         what = "every sum, who took part in it, and the results; no share"
     if configs[0].task_name != STATISTICS:
         yield Reader("auditors", "whoever gets an audit bundle or a reader key from a member", what)
@@ -243,8 +282,10 @@ def _insiders(configs: Sequence[FederationConfig]) -> Iterator[Reader]:
     )
 
 
-def _colluders(count: int) -> str:
-    return "the one other member" if count == 1 else f"{count} holders of shares who collude"
+def _colluders(count: int, members: int) -> str:
+    if count == members - 1:
+        return "the one other member" if count == 1 else f"all {count} other members together"
+    return f"{count} holders of shares who collude"
 
 
 def _outsiders(*, has_sizes: bool) -> Iterator[Reader]:

@@ -4,6 +4,8 @@ Rules:
 - a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs.
   It fetches no state of a study twice, and does not hurry to publish one that another member has published;
 - a document counts by its author's signature, whoever brings it;
+- a start counts for its author once another member holds it. Until then it gives way to one that is in use,
+  or is older: a node that was away cannot split the study with a contract that nobody has heard of;
 - a proposal counts if all whom it names are, or were, members; and of one proposer, MOST_OPEN that have not
   started or been withdrawn;
 - of one proposer's studies that this site has not approved, it keeps MOST_KEPT, with MOST_SETTINGS together;
@@ -16,7 +18,7 @@ from __future__ import annotations
 import os
 import time
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
@@ -92,7 +94,7 @@ class StudyExchange:
         self._wanted: dict[int, list[_Holding]] = {}
         self._had: set[_Holding] = set()
         self._members: Collection[bytes] = ()
-        self._refusals = Counter[int]()
+        self._refusals, self._turn = Counter[int](), 0
         self._told: set[tuple[int, str]] = set()
         transport.subscribe(INVENTORY, index)
         transport.serve(index, DOSSIER, self._serve)
@@ -115,6 +117,28 @@ class StudyExchange:
     def caught_up(self) -> set[int]:
         """Return the members whose documents this node has, as their last inventories list them."""
         return self._heard.keys() - self._wanted.keys()
+
+    def is_shared(self, record: StudyRecord, own: bytes, members: Sequence[bytes]) -> bool:
+        """Ask one more member whether it holds the start that `own` has signed; `members` are by index."""
+        heard = sorted(index for index in self._heard if index < len(members) and members[index] != own)
+        if record.start is None or not heard:
+            return False
+        self._turn += 1
+        asked = heard[self._turn % len(heard)]
+        try:
+            data = self._transport.request(asked, DOSSIER, record.proposal.hash(), self._index)
+            theirs = _Dossier.from_bytes(data).start if data else None
+            if theirs is not None and theirs.start != record.start.start:
+                theirs.require_authentic(record.signed)
+                is_in_use = theirs.author(record.proposal) != members[asked]
+                if is_in_use or _age(theirs) < _age(record.start):
+                    self._book.add_start(self._book.drop_start(record), theirs)
+        except WaitTimeoutError:
+            return False
+        except _REFUSED as error:
+            self._refuse(asked, error)
+            return False
+        return theirs is not None and theirs.start == record.start.start
 
     def _take_stock(self) -> list[StudyRecord]:
         records = [*self._book.read().values()]
@@ -177,8 +201,9 @@ class StudyExchange:
             with book.draft() as draft:
                 folder = book.add_proposal(dossier.signed, draft).folder
         before = record = book.record_in(folder)
-        for answer in dossier.answers:  # first: one who has left must not look like a member meanwhile
-            if answer not in record.answers:
+        hosts_first = sorted(dossier.answers, key=lambda one: one.answer.author not in proposal.invited)
+        for answer in hosts_first:  # before the start: one who has left must not look like a member meanwhile
+            if answer not in record.answers and answer.answer.author in self._members:
                 with suppress(ConflictError):  # its author has said too much, which must not silence others
                     book.add_answer(record, answer)
                     record = replace(record, answers=(*record.answers, answer))
@@ -204,6 +229,10 @@ class StudyExchange:
             return b""
         record = held[1]
         return _Dossier(record.signed, record.answers, record.start).to_bytes()
+
+
+def _age(signed: SignedStart) -> tuple[int, bytes]:
+    return signed.start.block, signed.start.contract
 
 
 def _holding(record: StudyRecord) -> _Holding:

@@ -158,7 +158,7 @@ def _place(record: StudyRecord) -> tuple[float, bytes]:
 def _members(record: StudyRecord) -> tuple[bytes, ...]:
     if record.start is not None:
         return tuple(one for one in record.founders if one not in record.leavers)
-    return tuple(one for one in record.proposal.invited if record.stance_of(one) in (None, Stance.APPROVE))
+    return tuple(one for one in record.invited if record.stance_of(one) in (None, Stance.APPROVE))
 
 
 def _exposed(members: _Members, own: Outline, others: _Members, theirs: Outline) -> _Members:
@@ -182,7 +182,7 @@ def _restarting(record: StudyRecord) -> _Members:
 
 
 def _allowing(record: StudyRecord) -> _Members:
-    return _restarting(record) | {one for one in record.proposal.invited if one in _named(record, one)}
+    return _restarting(record) | {one for one in record.invited if one in _named(record, one)}
 
 
 def _name(names: Mapping[bytes, str], address: bytes) -> str:

@@ -6,7 +6,8 @@ It reads the directory alone, opens no key, loads no task and writes nothing.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+import time
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
@@ -19,18 +20,31 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_f
 from ledgerfed.membership.secure_settings import mode_of
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.studies.waiting import Awaits, Wait, Waiting
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.final_bundle import FINAL
-from ledgerfed.protocol.charter import Stance
+from ledgerfed.node.runtime.studies.lacking import lack_of
+from ledgerfed.protocol.charter import LAST_TIME, Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import STUDIES, consortium_home
 
-DAMAGED, STOPPED, ERASED = "damaged", "stopped", "erased"
+DAMAGED, STOPPED, ERASED, LAPSED = "damaged", "stopped", "erased", "lapsed"
 """The states besides those of a `Stage` and a `StudyState`."""
+_AWAITED: Final = {
+    Awaits.ANSWERS: "it waits for {}",
+    Awaits.INVITATIONS: "it waits for {} to accept a further member",
+    Awaits.FEWER: "the approvals of {} hold only for more members",
+    Awaits.PARTNERS: "{} has no partner",
+    Awaits.START: "it waits for the node of {} to start it",
+    Awaits.FIRST_SUM: "its first sum waits for {}",
+    Awaits.RETURN: "it goes on once {} can send again",
+    Awaits.CLOSE: "it cannot go on with {}",
+    Awaits.SITE: "it waits for this site, {}",
+}
 _NEEDING_A_NODE: Final = (StudyState.STARTING, StudyState.RUNNING)
 
 
@@ -51,8 +65,8 @@ class Part(StrEnum):
 class Reply:
     """An invited `member`'s `part`, with the Unix `time` and the `reason` of its newest answer.
 
-    `least` is the fewest members for which its approval holds, and `size` its public bound on its rows. It
-    accepts that the study `exposes` these members.
+    Its approval states `least` members, and holds for the `fewest`, which the proposal may raise. `size` is
+    its public bound on its rows. It accepts that the study `exposes` these members.
     """
 
     member: str
@@ -63,6 +77,7 @@ class Reply:
     size: int | None = None
     votes_to_close: bool = False
     exposes: tuple[str, ...] = ()
+    fewest: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,8 +85,8 @@ class StudySummary:
     """A study in `folder`; the one on the consortium's own contract `is_root`, and has no proposal.
 
     `state` is a word, and `detail` says more. `part` and `own` answer are this site's, and `waits` the
-    command that it should run, if any. `members` are those in it now, or those that have approved.
-    Times are Unix seconds.
+    command that it should run, if any. `members` are those in it now, or those that have approved. While
+    it waits for somebody, `wait` has the way out. Times are Unix seconds.
     """
 
     name: str
@@ -94,11 +109,12 @@ class StudySummary:
     predecessor: str | None = None
     contract: str | None = None
     last_round: int | None = None
+    wait: Wait | None = None
 
     @property
     def has_ended(self) -> bool:
-        """Whether it is closed, withdrawn or erased."""
-        return self.state in (Stage.CLOSED, Stage.WITHDRAWN, ERASED)
+        """Whether it is closed, withdrawn, lapsed or erased."""
+        return self.state in (Stage.CLOSED, Stage.WITHDRAWN, LAPSED, ERASED)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, without the folder."""
@@ -140,7 +156,7 @@ def node_runs(directory: Path) -> bool:
 
 def clock(moment: int) -> str:
     """Return a Unix time as people read it."""
-    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%d %H:%M UTC")
+    return datetime.fromtimestamp(min(moment, LAST_TIME), UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
 def _own_address(home: Path) -> bytes:
@@ -170,19 +186,22 @@ def _of_record(
     record: StudyRecord, file: FederationFile, own: bytes, known: Mapping[bytes, str]
 ) -> StudySummary:
     proposal, names = record.proposal, dict(zip(file.addresses, file.names, strict=True))
-    answers = tuple(_reply(record, address, names) for address in proposal.invited)
+    answers = tuple(_reply(record, address, names) for address in record.invited)
     before, study, part = proposal.predecessor, record.federation, _part(record, own)
+    waiting = Waiting(record, {file.addresses[index]: name for name, index in file.places.items()}, own)
+    wait = waiting.of_proposal(int(time.time()))
     summary = StudySummary(
         name=record.name,
         folder=record.folder,
-        state=str(record.stage),
-        detail=_detail(record, part, answers, file),
+        state=LAPSED if record.stage is Stage.PROPOSED and wait is None else str(record.stage),
+        detail=_detail(record, part, answers, wait),
         task=proposal.task,
         privacy=_privacy(proposal.settings),
         purpose=proposal.purpose,
         part=part,
-        own=answers[proposal.invited.index(own)] if own in proposal.invited else None,
-        waits=f"ledgerfed study show {record.name}" if record.waits_for(own) else None,
+        own=answers[record.invited.index(own)] if own in record.invited else None,
+        waits=_own_turn(record, own, wait),
+        wait=wait,
         members=tuple(one.member for one in answers if one.part in (Part.APPROVED, Part.MEMBER)),
         answers=answers,
         proposer=answers[0].member,
@@ -195,7 +214,36 @@ def _of_record(
     if record.is_erased:
         return replace(summary, state=ERASED, detail="this site has erased all but the signed documents")
     has_run = record.runs_at(own) or (record.folder / FOUNDED).exists()
-    return _with_rounds(summary) if has_run else summary
+    summary = _with_rounds(summary) if has_run else summary
+    if record.runs_at(own) and summary.state != StudyState.FINISHED:
+        with suppress(LedgerFedError):  # its condition has that error
+            if (lack := lack_of(record, file, own)) is not None:
+                wait = waiting.of_rounds(lack)
+                detail = summary.detail + f"; {wait_in_words(wait)}" * (wait.awaits is not Awaits.SITE)
+                return replace(summary, detail=detail, wait=wait, waits=_own_turn(record, own, wait))
+    return summary
+
+
+def _own_turn(record: StudyRecord, own: bytes, wait: Wait | None) -> str | None:
+    if wait is not None and record.waits_for(own):
+        return f"ledgerfed study show {record.name}"
+    return wait.command if wait is not None and wait.is_own else None
+
+
+def wait_in_words(wait: Wait) -> str:
+    """Return for whom a study waits, and its next command, as a clause."""
+    return f"{awaited_in_words(wait)}. {way_out_in_words(wait)}"
+
+
+def awaited_in_words(wait: Wait) -> str:
+    """Return for whom a study waits, as a clause."""
+    return _AWAITED[wait.awaits].format(", ".join(wait.awaited))
+
+
+def way_out_in_words(wait: Wait) -> str:
+    """Return a waiting study's next command and its deadline, as sentences without the last full stop."""
+    end = f"Since {clock(wait.until)}" if wait.until <= time.time() else f"From {clock(wait.until)}"
+    return f"`{wait.command}` {wait.does}. {end}, {wait.at_deadline}"
 
 
 def _with_rounds(summary: StudySummary) -> StudySummary:
@@ -225,7 +273,7 @@ def _privacy(settings: str) -> str | None:
 
 def _part(record: StudyRecord, member: bytes) -> Part:
     stance = record.stance_of(member)
-    if member not in record.proposal.invited:
+    if member not in record.invited:
         return Part.UNINVITED
     if member in record.founders:
         return Part.LEFT if member in record.leavers else Part.MEMBER
@@ -245,17 +293,20 @@ def _reply(record: StudyRecord, member: bytes, names: Mapping[bytes, str]) -> Re
     if (newest := record.newest(member)) is None:
         return reply
     answer = newest.answer
-    least = answer.least if answer.stance is Stance.APPROVE else None
+    is_approval = answer.stance is Stance.APPROVE
+    reply = (
+        replace(reply, least=answer.least, fewest=answer.fewest(record.proposal)) if is_approval else reply
+    )
     size = None if answer.stake is None else answer.stake.size
     exposes = tuple(names.get(one, to_hex(one)) for one in answer.exposes)
-    return replace(reply, time=answer.time, reason=answer.reason, least=least, size=size, exposes=exposes)
+    return replace(reply, time=answer.time, reason=answer.reason, size=size, exposes=exposes)
 
 
-def _detail(record: StudyRecord, part: Part, answers: tuple[Reply, ...], file: FederationFile) -> str:
+def _detail(record: StudyRecord, part: Part, answers: tuple[Reply, ...], wait: Wait | None) -> str:
     if record.stage is Stage.WITHDRAWN:
         return f"{answers[0].member} has withdrawn it"
     if record.stage is Stage.PROPOSED:
-        return _of_proposal(record, answers, file)
+        return _of_proposal(record, answers, wait)
     if record.stage is Stage.CLOSED and part is Part.MEMBER:
         return "it is closed"
     said = {
@@ -266,18 +317,11 @@ def _detail(record: StudyRecord, part: Part, answers: tuple[Reply, ...], file: F
     return said.get(part, "it has started without this site")
 
 
-def _of_proposal(record: StudyRecord, answers: tuple[Reply, ...], file: FederationFile) -> str:
-    proposal = record.proposal
-    approved, asked = _having(answers, Part.APPROVED), _having(answers, Part.ASKED)
-    said = f"{len(approved)} of {len(answers)} have approved"
-    can_start = record.possible_charter(file.addresses) is not None
-    if can_start and (record.is_hurried or not asked):
-        return f"{said}; the node of {answers[0].member} starts it"
-    if not asked:
-        return f"{said}, which are too few to start it"
-    until = f" until {clock(proposal.deadline)}" if can_start else ""
-    return f"{said}; it waits for {', '.join(asked)}{until}"
-
-
-def _having(answers: Iterable[Reply], part: Part) -> list[str]:
-    return [one.member for one in answers if one.part is part]
+def _of_proposal(record: StudyRecord, answers: tuple[Reply, ...], wait: Wait | None) -> str:
+    said = f"{sum(one.part is Part.APPROVED for one in answers)} of {len(answers)} have approved"
+    if wait is None:
+        anew = f"`ledgerfed study propose NAME --from {record.name}` asks anew"
+        return f"{said}, and it could not start in time; {anew}"
+    if wait.awaits is Awaits.ANSWERS and wait.command.startswith("ledgerfed study show"):
+        return f"{said}; {awaited_in_words(wait)} until {clock(wait.until)}"
+    return f"{said}; {wait_in_words(wait)}"

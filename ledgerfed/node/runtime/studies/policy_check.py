@@ -72,7 +72,7 @@ def _objections(
     members = {*(file.addresses[at] for at in file.places.values())} if file is not None else set()
     if study.folder != book.home:
         record = book.record_in(study.folder)
-        members = (members or {*(record.founders or record.proposal.invited)}) - {*record.leavers}
+        members = (members or {*(record.founders or record.invited)}) - {*record.leavers}
     outline = study.outline if file is None else Outline.of(file.config)
     yield from policy.objections(outline, len(members))
     has_budget = policy.max_epsilon is not None and outline.epsilon is not None

@@ -7,10 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
+from typing import Final
 
 from ledgerfed.display.remedies import in_study
 from ledgerfed.node.rounds import Progress
 from ledgerfed.node.runtime.progress import Reporter
+
+_OF_THE_CHAIN: Final = ("chain away", "stall")
+"""The consortium's own contract tells these, once for all studies."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +36,12 @@ class StudyReporter:
     ) -> Callable[[Progress], None]:
         """Return what takes the steps of the study's rounds."""
         take = self.tell.steps(heard, names)
-        return lambda step: take(replace(step, detail=in_study(step.detail, self.study), study=self.study))
+
+        def named(step: Progress) -> None:
+            if step.step not in _OF_THE_CHAIN:
+                take(replace(step, detail=in_study(step.detail, self.study), study=self.study))
+
+        return named
 
     def _named(self, text: str) -> str:
         return f"{self.study}: {in_study(text, self.study)}"

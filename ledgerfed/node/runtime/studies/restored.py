@@ -4,8 +4,8 @@ Rules:
 - a study whose contract is older than the restored node's first start gets a journal with the restore mark.
   The node then signs nothing new in the round under way, and counts its values as spent
   (`node.rounds.recovery`);
-- a restored proposer starts a study only after it has the documents of all but f of the charter's other
-  members. The lost node may have signed a start, and a second one would split the study.
+- a restored node starts a study only after it has the documents of all but f of the charter's members. The
+  lost node may have signed a start, and a second one would split the study.
 
 Internal: it may change in any release.
 """
@@ -38,7 +38,7 @@ def mark_if_in_doubt(journal: Journal, consortium: Federation, folder: Path, dep
 
 
 def may_start(journal: Journal, charter: Charter, heard: Collection[bytes]) -> bool:
-    """Return whether a proposer may deploy; it has all documents of the members that are `heard`."""
+    """Return whether a node may deploy; it has all documents of the members that are `heard`, itself too."""
     members = charter.members
     enough = at_least(len(members) - faults_among(len(members)), members)
-    return journal.last_restore() is None or enough.is_met([charter.proposal.author, *heard])
+    return journal.last_restore() is None or enough.is_met(heard)

@@ -46,6 +46,7 @@ class StudyRunner:
     def __init__(self, home: Path, chain: ChainAccess, note: StateReporter) -> None:
         self._book, self._chain, self._note = StudyBook(home), chain, note
         self._nodes: dict[str, StudyNode] = {}
+        self._called: set[str] = set()
         self._listed: tuple[object, tuple[bytes, ...]] = None, ()
         self._awake_at = -inf
 
@@ -94,13 +95,16 @@ class StudyRunner:
         own = shared.consortium.setup.signer.address
         records = self._book.read()
         for name, node in tuple(self._nodes.items()):
-            if node.thread.is_alive():
+            if node.bell is not None and node.bell.has_asked:
+                self._called.add(name)
+            if node.thread.is_alive() or node.bell is not None:
                 node.tend(records.get(name))
-            elif not node.is_out:
+            if not (node.thread.is_alive() or node.bell is not None or node.is_out):
                 del self._nodes[name]
         for name, record in records.items():
             if name not in self._nodes and is_due(record, own):
-                self._nodes[name] = StudyNode(record.folder, shared)
+                self._nodes[name] = StudyNode(record.folder, shared, is_called=name in self._called)
+                self._called.discard(name)
         is_counted = any(node.counts_blocks for node in self._nodes.values())
         if is_counted and time.monotonic() - self._awake_at >= AWAKE_SECONDS:
             self._awake_at = time.monotonic()
@@ -125,4 +129,5 @@ class StudyRunner:
                 if time.monotonic() - began >= (STOP_SECONDS if is_ending.is_set() else RECONNECT_SECONDS):
                     return
                 node.thread.join(POLL_SECONDS)
+            node.stop()  # it may have begun to rest meanwhile
         self._nodes.clear()

@@ -6,7 +6,9 @@ Rules:
 - the signed documents are read before anything is sent from the member's data, so a `leave` or a close holds
   from that moment;
 - whatever fails is told, noted, and tried again after a pause;
-- a study that is closed still fetches its documents and answers the others for a few seconds.
+- a study that is closed still fetches its documents and answers the others for a few seconds;
+- a plan that is complete here answers for a minute, and then has no thread. A member's request, or a vote of
+  this one, wakes it. One that a request has woken asks nobody, so that no two nodes keep each other awake.
 
 Internal: it may change in any release.
 """
@@ -36,14 +38,18 @@ from ledgerfed.ledger.shared_rpc import SharedRpc
 from ledgerfed.membership import ballot_box
 from ledgerfed.membership.ballot_box import BallotBox
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.motions import Removal
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.departures import Departures, departures
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.rounds.reporting import NO_UPDATE
 from ledgerfed.node.rounds.service import missing_rounds
+from ledgerfed.node.rounds.stand_in import StandIn
 from ledgerfed.node.runtime.chain.block_counting import BlockCounting
 from ledgerfed.node.runtime.chain.waiving import WaiverSeat, Waiving
 from ledgerfed.node.runtime.control import Stopped
+from ledgerfed.node.runtime.health.attendance import roster_summary
+from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.node.runtime.health.state_reporter import StateReporter
 from ledgerfed.node.runtime.members.roster import Roster
 from ledgerfed.node.runtime.node_setup import NodeSetup, Run
@@ -52,7 +58,10 @@ from ledgerfed.node.runtime.rounds import Connected, Rounds, ledger_of, require_
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, remembered
 from ledgerfed.node.runtime.storage.inputs import file_stamp
+from ledgerfed.node.runtime.studies.lacking import has_sealed
 from ledgerfed.node.runtime.studies.reporting import StudyReporter
+from ledgerfed.node.runtime.studies.resting import Bell, bell_on
+from ledgerfed.node.runtime.studies.shrinking import Shrinking
 from ledgerfed.node.runtime.studies.turns import Turns
 from ledgerfed.store import open_store
 from ledgerfed.store.study_folders import study_held
@@ -61,6 +70,9 @@ from ledgerfed.transport.study_transport import StudyTransport
 
 CLOSING_SECONDS, LONGEST_CLOSING = 5.0, 30.0
 """A closed study answers the others for so long, and asks for documents that it lacks for so long at most."""
+ANSWERING_SECONDS: Final = 60.0
+LOOK_SECONDS: Final = 1.0
+"""Between two looks at what holds the first sum up."""
 _HAS_LEFT: Final = "this member has left the study"
 
 
@@ -83,9 +95,12 @@ class StudyNode:
     """The thread of the study in `folder`; it runs until `stop`, or until the study is over for this site.
 
     `counts_blocks`: the study needs the chain awake. `is_out`: the chain shows this member as removed.
+    While it rests, it has a `bell`; it `is_called` if that has woken it.
     """
 
-    def __init__(self, folder: Path, shared: Shared) -> None:
+    def __init__(self, folder: Path, shared: Shared, *, is_called: bool = False) -> None:
+        self._is_called, self._may_rest, self._rest = is_called, False, ExitStack()
+        self.bell: Bell | None = None
         self._folder, self._shared, self._book = folder, shared, StudyBook(folder)
         self._me = shared.consortium.setup.signer.address
         tell = StudyReporter(shared.consortium.control.tell, folder.name)
@@ -96,6 +111,7 @@ class StudyNode:
         self._wake: Callable[[], None] = lambda: None
         self._departures: tuple[object, Departures] = None, Departures()
         self._seen: object = None
+        self._votes: object = None
         self._is_waiting = self.counts_blocks = self.is_out = False
         self.thread = threading.Thread(target=self._run, name=f"study {folder.name}", daemon=True)
         self.thread.start()
@@ -104,6 +120,9 @@ class StudyNode:
         """Let the thread end soon."""
         self._control.stop.set()
         self._wake()
+        if not self.thread.is_alive():
+            self.bell = None
+            self._rest.close()
 
     def tend(self, record: StudyRecord | None) -> None:
         """Keep the study's note current, and let the thread know of what has changed in its folder."""
@@ -113,7 +132,9 @@ class StudyNode:
         if file_stamp(self._folder / JOINED) != self._joined or (is_closed and self._is_waiting):
             self.stop()
         seen = record, self._shared.members(), file_stamp(self._folder / ballot_box.OWN)
-        if is_closed or seen != self._seen:
+        if self.bell is not None and (is_closed or self.bell.has_asked or seen[2] != self._votes):
+            self.stop()
+        elif is_closed or seen != self._seen:
             self._seen = seen
             self._wake()
 
@@ -125,17 +146,22 @@ class StudyNode:
 
     def _try_until_over(self) -> None:
         shared, control = self._shared, self._control
-        with suppress(Stopped), pausing_by(control.pause), ExitStack() as stack:
-            self._waiver_seat = stack.enter_context(shared.waiving.seat())
-            if not self._holds_folder(stack):
-                return
-            note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
-            self._note = stack.enter_context(note)
-            failures = Failures(control.tell, note)
-            while not self._has_taken_part(note, failures):
-                self._is_waiting = True
-                control.pause(failures.pause())
-                self._is_waiting = False
+        with ExitStack() as stack:
+            with suppress(Stopped), pausing_by(control.pause), shared.waiving.seat() as self._waiver_seat:
+                if not self._holds_folder(stack):
+                    return
+                note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
+                self._note = stack.enter_context(note)
+                failures = Failures(control.tell, note)
+                while not self._has_taken_part(note, failures):
+                    self._is_waiting = True
+                    control.pause(failures.pause())
+                    self._is_waiting = False
+            if self._may_rest and not control.stop.is_set() and (study := self._record().federation):
+                bell = stack.enter_context(
+                    bell_on(shared.keys.links, study.contract, self._record().founders)
+                )
+                self._rest, self.bell = stack.pop_all(), bell
 
     def _holds_folder(self, stack: ExitStack) -> bool:
         """Take the folder's lock; return whether the study was neither closed nor erased meanwhile."""
@@ -219,6 +245,7 @@ class StudyNode:
             entitled={*record.founders} & {*file.addresses},
         )
         self._wake = partial(transport.wake, index)
+        transport.only_answers = self._is_called
         return Connected(
             home=folder,
             setup=setup,
@@ -259,29 +286,60 @@ class StudyNode:
 
     @contextmanager
     def _members_duty(self, running: Running) -> Iterator[DutyStep]:
-        """Vote on those who have gone, send nothing while that is not allowed, and end a closed study."""
-        node, box = running.agent.node, BallotBox(self._folder)
-        is_stand_in = node.consenting.is_withheld
+        """Vote on those who have gone, send nothing while that is not allowed, and end what is over."""
+        agent, node, tell = running.agent, running.agent.node, running.control.tell
+        is_stand_in, shrinking = node.consenting.is_withheld, Shrinking(self._folder, self._me, tell)
         node.consenting.is_withheld = lambda: is_stand_in() or self._is_withheld()
-        seen, closed_at = Departures(), None
+        closed_at: float | None = None
+        needed_at = looked_at = time.monotonic()
+        overdue: tuple[Removal, ...] = ()
 
         def look() -> None:
-            nonlocal seen, closed_at
-            if self._record().stage is Stage.CLOSED:
-                closed_at = closed_at or time.monotonic()
-                lacks = missing_rounds(running.agent)
-                if time.monotonic() - closed_at >= (LONGEST_CLOSING if lacks else CLOSING_SECONDS):
+            nonlocal closed_at, needed_at, looked_at, overdue
+            record, now = self._record(), time.monotonic()
+            if record.stage is Stage.CLOSED:
+                closed_at = closed_at or now
+                if now - closed_at >= (LONGEST_CLOSING if missing_rounds(agent) else CLOSING_SECONDS):
                     raise Stopped
                 return
-            gone = self._gone()
-            if gone.removals != seen.removals:
-                box.change(lambda motions: (*motions, *gone.removals))
+            roster = roster_summary(node)
+            if roster is not None and roster.is_complete:
+                shrinking.vote(())
+                needed_at = now if self._has_work(running) else needed_at
+                self._may_rest = now - needed_at >= ANSWERING_SECONDS
+                if self._may_rest:
+                    raise Stopped
+                return
+            needed_at, gone = now, self._gone()
+            self._speak(running)
+            if (
+                agent.view.certified
+                or (standing := LedgerSummary.of(agent.view)) is None
+                or has_sealed(standing)
+            ):
+                overdue = ()
+            elif now - looked_at >= LOOK_SECONDS:
+                looked_at, overdue = now, shrinking.overdue(record)
+                shrinking.accept_as_approved(record)
+            shrinking.vote((*gone.removals, *overdue))
             if gone.paused:
                 node.reporter.hindered(NO_UPDATE, f"the study is paused: {gone.paused}")
-                running.control.tell.once("paused", f"the study is paused: {gone.paused}", reason=gone.paused)
-            seen = gone
+                remedy = f"`ledgerfed study show {record.name}` has the way out"
+                tell.once("paused", f"the study is paused: {gone.paused}; {remedy}", reason=gone.paused)
 
         yield look
+
+    def _has_work(self, running: Running) -> bool:
+        """Return whether a complete plan still lacks documents or results here, or has a vote to carry."""
+        agent, self._votes = running.agent, file_stamp(self._folder / ballot_box.OWN)
+        is_recorded = not isinstance(agent.task, StandIn) or self._me in self._record().leavers
+        if has_work := bool(missing_rounds(agent) or not is_recorded or BallotBox(self._folder).own()):
+            self._speak(running)
+        return has_work
+
+    def _speak(self, running: Running) -> None:
+        if isinstance(running.transport, StudyTransport):
+            running.transport.only_answers = False
 
     @contextmanager
     def _chain_duty(self, running: Running) -> Iterator[DutyStep]:

@@ -1,0 +1,21 @@
+// Sends the member's answer to a proposal, and shows what its node says.
+document.addEventListener("submit", async event => {
+  const form = event.target;
+  if (form.id !== "answer") return;
+  event.preventDefault();
+  const does = event.submitter.value, output = form.querySelector("output"), buttons = [...form.querySelectorAll("button")];
+  if (does !== "check" && !confirm(`Sign that this site will ${does} the study?`)) return;
+  for (const button of buttons) button.disabled = true;
+  output.textContent = does === "decline" ? "Signing…" : "Reading the table…";
+  try {
+    const body = JSON.stringify({ does, table: form.elements.table.value.trim(), reason: form.elements.reason.value });
+    const answer = await fetch(location.pathname, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+    const said = await answer.json();
+    output.textContent = (said.lines ?? [said.detail]).join("\n");
+    if (answer.ok && does !== "check") location.reload();
+  } catch (error) {
+    output.textContent = `The node did not answer (${error.message}). Reload the page to see whether it has signed.`;
+  } finally {
+    for (const button of buttons) button.disabled = false;
+  }
+});

@@ -1,0 +1,26 @@
+"""What the buttons on a proposal's page do: the same as `study show`, `study approve` and `study decline`.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.sdk.consortium import Consortium
+
+
+def answer_on_page(directory: Path, name: str, does: str, table: str, reason: str) -> list[str]:
+    """Check a table, approve or decline, and return the notes and the outcome; raises as the commands do."""
+    notes: list[str] = []
+    study = Consortium(directory, on_event=lambda event: notes.append(event.detail)).studies[name]
+    if does == "decline":
+        return [study.decline(reason).detail]
+    if not table:
+        raise ConfigurationError("name your table, by its path on the node's machine")
+    if does == "check":
+        site = study.show(table).site
+        return [*notes, *(site.lines() if site else ())]
+    summary = study.approve(table)
+    return [*notes, summary.detail]

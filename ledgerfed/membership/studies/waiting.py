@@ -1,0 +1,239 @@
+"""For whom a study waits, until when, and the one command that moves it on: the table of its waiting states.
+
+Rules:
+- every waiting state has a deadline. WAYS_OUT says what follows from it, and docs/how-to/studies.md too;
+- the command is one that the site which asks can run now. Once all sites have run theirs, or the deadline
+  has passed, the study has left the state;
+- a proposal that has lapsed waits for nobody, and a further approval revives it;
+- it is all pure: the caller says what the rounds lack, and what time it is.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Final
+
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.protocol.charter import FEWEST_IN_STUDY, Charter
+from ledgerfed.protocol.hashing import to_hex
+
+HOUR, DAY = 3_600, 86_400
+LAPSE_SECONDS: Final = 14 * DAY
+"""A proposal that cannot start lapses so long after its deadline or its newest answer."""
+
+
+class Awaits(StrEnum):
+    """What a study waits for."""
+
+    ANSWERS = "answers"
+    INVITATIONS = "invitations"
+    FEWER = "consent to fewer"
+    PARTNERS = "partners"
+    START = "start"
+    FIRST_SUM = "first sum"
+    RETURN = "return"
+    CLOSE = "close"
+    SITE = "this site"
+
+
+@dataclass(frozen=True, slots=True)
+class WayOut:
+    """The `command` of a waiting state, after `ledgerfed`; what it `does`; what follows `at_deadline`."""
+
+    command: str
+    does: str
+    at_deadline: str
+
+
+_LAPSES, _CLOSES = "it lapses", "each site can close it alone"
+WAYS_OUT: Final = {
+    Awaits.ANSWERS: WayOut(
+        "study start {study}",
+        "starts it now with those who have approved",
+        "it starts with those who have approved",
+    ),
+    Awaits.INVITATIONS: WayOut(
+        "study invite {study} {member}",
+        "accepts that member as a partner",
+        "it starts without that member, or lapses",
+    ),
+    Awaits.FEWER: WayOut(
+        "study approve {study} --least {least}",
+        "at each of them lets it go on with {least} members",
+        "a proposal lapses, and each site can close a study alone",
+    ),
+    Awaits.PARTNERS: WayOut("study invite {study} {member}", "asks one more member", _LAPSES),
+    Awaits.START: WayOut(
+        "study start {study}", "starts it from this site", "the node of another approver starts it"
+    ),
+    Awaits.FIRST_SUM: WayOut(
+        "remove {member} --study {study}",
+        "votes to go on without that member",
+        "the nodes vote to go on without them, if all approvals allow that",
+    ),
+    Awaits.RETURN: WayOut(
+        "study close {study}", "votes to end it; a successor can have other members", _CLOSES
+    ),
+    Awaits.CLOSE: WayOut("study close {study}", "ends it; a successor can have other members", _CLOSES),
+    Awaits.SITE: WayOut("status --study {study}", "gives the cause and its remedy", _CLOSES),
+}
+SHOW: Final = WayOut("study show {study}", "says what it needs", "")
+"""For a site that has not answered, or has no command of the state."""
+CLOSE: Final = WAYS_OUT[Awaits.CLOSE]
+_OF_ANSWERS: Final = (Awaits.ANSWERS, Awaits.INVITATIONS, Awaits.FEWER, Awaits.PARTNERS)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wait:
+    """A study waits for something of its `awaited` members, by name, `until` a Unix time.
+
+    `command` is this site's next one, and `does` says what it does. It `is_own` turn if the others wait for
+    a document that this site signs.
+    """
+
+    awaits: Awaits
+    awaited: tuple[str, ...]
+    until: int
+    command: str
+    does: str
+    at_deadline: str
+    is_own: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Lack:
+    """What the rounds of a study lack, `since` a Unix time.
+
+    The `staying` members can send, and the `absent` are awaited. It `may_shrink` if it could go on with those
+    who stay, were their approvals for so few. It `is_own` if this site's node, files or limits hold it up.
+    """
+
+    staying: tuple[bytes, ...]
+    absent: tuple[bytes, ...]
+    since: int
+    may_shrink: bool = False
+    is_own: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Waiting:
+    """A study as the site `own` sees it; `members` has the consortium's present names by address."""
+
+    record: StudyRecord
+    members: Mapping[bytes, str]
+    own: bytes
+
+    def of_proposal(self, now: int) -> Wait | None:
+        """Return what a proposal waits for; None if it has lapsed, or is no proposal any more."""
+        record, present = self.record, self.members.keys()
+        if record.stage is not Stage.PROPOSED:
+            return None
+        charter, deadline = record.possible_charter(present), record.proposal.deadline
+        if (due := record.due_charter(present, now)) is not None:
+            way = None if self.own in due.members else SHOW
+            return self._wait(Awaits.START, [record.proposal.author], takeover_time(record, present), way)
+        until = deadline if charter is not None else max(deadline, _last_word(record)) + LAPSE_SECONDS
+        if now >= until or record.proposal.author not in present:
+            return None
+        is_founder = charter is not None and self.own in charter.members
+        if silent := [one for one in record.silent if one in present]:
+            is_final = (
+                charter is not None or now < deadline or len(record.approvals(present)) < FEWEST_IN_STUDY
+            )
+            if is_final or self.own in silent:
+                said = None if charter is not None else WAYS_OUT[Awaits.PARTNERS].at_deadline
+                return self._wait(Awaits.ANSWERS, silent, until, None if is_founder else SHOW, said=said)
+        for guest, inviters in record.inviters_awaited(present).items():
+            way = None if self.own in inviters else WAYS_OUT[Awaits.ANSWERS] if is_founder else SHOW
+            return self._wait(Awaits.INVITATIONS, inviters, until, way, member=guest)
+        return self._of_too_few(until)
+
+    def of_rounds(self, lack: Lack) -> Wait:
+        """Return what a study that has started waits for."""
+        record, staying = self.record, lack.staying
+        until = max(lack.since, _last_word(record)) + max(
+            DAY, record.proposal.deadline - record.proposal.time
+        )
+        keen = [one for one in staying if record.fewest(one) > len(staying)]
+        if lack.is_own:
+            return self._wait(Awaits.SITE, [self.own], until)
+        if not lack.may_shrink:
+            return self._wait(Awaits.RETURN if lack.absent else Awaits.CLOSE, lack.absent or staying, until)
+        if not lack.absent:
+            way = None if self.own in keen else SHOW
+            return self._wait(Awaits.FEWER, keen, until, way, least=len(staying), said=_CLOSES)
+        way = WAYS_OUT[Awaits.FEWER] if self.own in keen else None
+        does = f"is this site's consent to go on with {len(staying)} members"
+        way = way and WayOut(way.command, does, "")
+        return self._wait(
+            Awaits.FIRST_SUM, lack.absent, until, way, member=lack.absent[0], least=len(staying)
+        )
+
+    def _of_too_few(self, until: int) -> Wait:
+        record = self.record
+        approvers = [one.answer.author for one in record.approvals(self.members.keys())]
+        if len(approvers) >= FEWEST_IN_STUDY:
+            keen = [one for one in approvers if record.fewest(one) > len(approvers)]
+            way = None if self.own in keen else SHOW
+            return self._wait(Awaits.FEWER, keen, until, way, least=len(approvers), said=_LAPSES)
+        others = [one for one in self.members if one not in record.invited]
+        way = SHOW if self.own not in approvers else None if others else CLOSE
+        return self._wait(Awaits.PARTNERS, approvers, until, way, member=others[0] if others else b"")
+
+    def _wait(
+        self,
+        awaits: Awaits,
+        awaited: Collection[bytes],
+        until: int,
+        way: WayOut | None = None,
+        *,
+        member: bytes = b"",
+        least: int = 0,
+        said: str | None = None,
+    ) -> Wait:
+        """Return a state with its usual command, or that of another `way`, and what is `said` of its end."""
+        usual = WAYS_OUT[awaits]
+        way = way or usual
+        values = {"study": self.record.name, "member": shlex.quote(*self._names([member])), "least": least}
+        return Wait(
+            awaits=awaits,
+            awaited=self._names(awaited),
+            until=until,
+            command=f"ledgerfed {way.command.format(**values)}",
+            does=way.does.format(**values),
+            at_deadline=said or usual.at_deadline,
+            is_own=self.own in awaited and awaits in _OF_ANSWERS,
+        )
+
+    def _names(self, addresses: Iterable[bytes]) -> tuple[str, ...]:
+        return tuple(self.members.get(one) or to_hex(one) for one in addresses)
+
+
+def takeover_time(record: StudyRecord, present: Collection[bytes]) -> int:
+    """Return the Unix time from which other approvers' nodes start a study whose charter is due."""
+    due = _last_word(record)
+    return (due if record.is_answered(present) else max(due, record.proposal.deadline)) + HOUR
+
+
+def turns_to_wait(
+    record: StudyRecord, charter: Charter, present: Collection[bytes], own: bytes, now: int
+) -> int | None:
+    """Return how many turns a member's node leaves to others before it deploys a charter that is due.
+
+    None: it deploys nothing. Two contracts would split the study, so no two nodes wait equally long.
+    """
+    if own not in charter.members:
+        return None
+    place = charter.members.index(own)
+    if record.is_hurried and place:
+        return int(now >= record.proposal.deadline or record.is_answered(present))
+    return place if not place or now >= takeover_time(record, present) else None
+
+
+def _last_word(record: StudyRecord) -> int:
+    return max([record.proposal.time, *(one.answer.time for one in record.answers)])
