@@ -17,7 +17,7 @@ from ledgerfed.cli.flags import FoundingCommand, flag, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, without_secrets
 from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
@@ -161,6 +161,8 @@ def study_approve(
         raise ConfigurationError("name your table once: after the study's name, or with --data")
     tell, is_member = TerminalReporter(as_json=False), require_approvable(directory, name)
     brought = contribution_of(directory, name, table or data, given)
+    if not (table or data or is_member or brought.keeps_rows) and brought.source.place:
+        say(f"your table is {without_secrets(brought.source.place)}, as you have named it before")
     if not yes:
         for line in study_view(directory, name, tell, brought=brought, task=brought.task).lines():
             say(line)

@@ -27,7 +27,7 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
-from ledgerfed.sdk.own_files import own_files
+from ledgerfed.sdk.own_files import OwnFiles, own_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, require_only_file, write_study_settings
 from ledgerfed.sdk.study_view import differences_from, settings_lines
 from ledgerfed.sdk.values import client_of, source_of
@@ -118,12 +118,20 @@ def propose(
 def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeywords) -> Contribution:
     """Return what a site brings to a study; what it has brought before stays, unless it is named anew.
 
+    If it names nothing for a successor, it brings the files that it has brought to the predecessor.
+
     Raises:
         LedgerFedError: there is no such study, or a keyword is malformed.
     """
-    record = StudyBook(directory).named(name)
+    book = StudyBook(directory)
+    record = book.named(name)
     before = own_files(record.folder)
     files = before.changed(source_of(table, given), as_places(given["modalities"]), client_of(given))
+    if files == OwnFiles():
+        earlier = (one for one in book.read().values() if one.proposal.hash() == record.proposal.predecessor)
+        files = next(
+            (own_files(one.folder) for one in earlier if one.proposal.task == record.proposal.task), files
+        )
     names_more = table or files != before or given["family"] or given["other_size"] or given["expose"]
     has_named_task = (record.folder / JOINED).exists()
     return Contribution(

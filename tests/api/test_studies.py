@@ -7,14 +7,17 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
+import httpx
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import EVERYTHING, ReaderScope, admit, dismiss, is_reader
+from support.federations import served_studies
 from support.federations.consortium import copied
 from support.federations.served_studies import HERE, MARKUP, give_root_study, propose, with_studies
 from support.federations.simulated_federation import SimulatedFederation
 from support.forecast.forecasting_member import index_anew
+from support.harness.api_server import online
 from support.harness.node_processes import called
 
 from ledgerfed.errors import StoreError
@@ -326,3 +329,13 @@ def test_the_command_gives_a_key_the_named_studies_and_guesses_none(site, sites)
     assert (names(two), "later" in names(every)) == (["beta", "delta"], True)
     give_root_study(site.home, ROOT)
     assert issued("c").document["studies"] == issued("d", "--study", ROOT).document["studies"] == [ROOT]
+
+
+def test_serve_signs_no_answer_even_for_the_member(tmp_path):
+    sites = served_studies.on_paper(tmp_path, ("north", "south", "east", "west"))
+    served_studies.propose(sites, "visits", proposer="east")
+    with online(sites.home(served_studies.HERE)) as url, httpx.Client(trust_env=False) as browser:
+        assert 'id="answer"' not in browser.get(f"{url}/studies/visits").text
+        refused = browser.post(f"{url}/studies/visits", json={"does": "decline"}, headers={"Origin": url})
+    assert refused.status_code == 404
+    assert sites.record(served_studies.HERE, "visits").waits_for(sites.address(served_studies.HERE))

@@ -1,5 +1,7 @@
 """A consortium's pages in a real browser, on a desk and on a phone; the rounds are simulated."""
 
+from functools import partial
+
 import pytest
 from support.federations.served_studies import (
     HERE,
@@ -18,6 +20,7 @@ from support.histories import risk_walk
 from support.risk.trial_tables import trial
 from support.statistics import shown_studies
 
+from ledgerfed.cli.page_answers import answer_on_page
 from ledgerfed.node.runtime.studies.answering import answer_study
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.store import open_store
@@ -29,6 +32,7 @@ PAGES = {
     "proposal": "/studies/visits",
     "hostile": "/studies/hostile",
     "results": "/studies/table1/results",
+    "finished": "/studies/table1/overview",
     "trail": "/studies/table1/trail",
     "overview": "/studies/sepsis/overview",
     "model": "/studies/sepsis/model",
@@ -95,7 +99,7 @@ def test_every_page_fits_the_screen_can_be_read_and_runs_nobodys_text(served, tm
                 assert browser.find_elements("css selector", "body :is(script, img)") == []
                 if name == "model":
                     assert browser.execute_script(SMALLEST_LETTERS) >= 9
-                if width == 375 and name not in ("model", "results", "overview"):
+                if width == 375 and name not in ("model", "results", "overview", "finished"):
                     assert browser.obstacles() == [], name
         assert browser.errors(url) == []
 
@@ -121,3 +125,29 @@ def test_an_answer_changes_the_open_page_and_a_studys_pages_ask_that_study(serve
         (server,) = until(lambda: browser.find_elements("css selector", ".servers select"), seconds=60)
         assert server.get_attribute("value") == "/studies/sepsis"
         assert browser.errors(url) == []
+
+
+def test_a_custodian_reads_five_lines_checks_a_table_and_approves(served, tmp_path):
+    sites, _ = served
+    propose(sites, "shifts", proposer="east", purpose="To plan next week's shifts.")
+    home = sites.home(HERE)
+    with online(home, answer=partial(answer_on_page, home)) as url, browsing(tmp_path) as browser:
+
+        def pressed(does):
+            browser.execute_script("window.confirm = () => true")
+            browser.find_element("css selector", f"#answer button[value={does}]").click()
+
+        browser.show_as_wide_as(390)
+        browser.get(f"{url}/studies/shifts")
+        assert len(browser.find_elements("css selector", "#brief dt")) == 5
+        assert browser.obstacles() == []
+        pressed("approve")
+        until(lambda: "name your table" in browser.find_element("css selector", "#answer output").text)
+        browser.find_element("name", "table").send_keys(str(TABLES / "north.csv"))
+        pressed("check")
+        until(lambda: "studies" in browser.find_element("css selector", "#answer output").text)
+        browser.save_full_page_screenshot(str(tmp_path / "answer.png"))
+        assert sites.record(HERE, "shifts").waits_for(sites.address(HERE))
+        pressed("approve")
+        until(lambda: not browser.find_elements("css selector", "#answer"))
+    assert sites.record(HERE, "shifts").stance_of(sites.address(HERE)) is Stance.APPROVE

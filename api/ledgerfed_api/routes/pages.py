@@ -75,7 +75,7 @@ def show_study(request: Request, desk: DeskOf, name: StudyName) -> Response:
     return study_page(request, desk, name.removesuffix("/")) if name else keyed_studies_page(request, desk)
 
 
-@router.post("/studies/{name:path}", include_in_schema=False)
+@router.post("/studies/{name}", include_in_schema=False)
 def answer_study(request: Request, name: StudyName, reply: Reply) -> Response:
     """Sign the member's answer to a proposal; only its own browser can, and only on its node's page."""
     return answered(request, name, reply)

@@ -19,7 +19,7 @@ from ledgerfed.membership.studies.record import Stage
 from ledgerfed.node.runtime.storage.directory import own_signer, remembered, require_founded
 from ledgerfed.node.runtime.studies.answering import answer_study, hurry_study
 from ledgerfed.node.runtime.studies.exchange import StudyExchange
-from ledgerfed.protocol.charter import Charter, Stance
+from ledgerfed.protocol.charter import Charter, SignedStart, Stance, Start, study_digest
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.replay.events import Genesis, OwnershipTransferred, Place
 from ledgerfed.protocol.transcript import genesis, registry_hash
@@ -226,3 +226,41 @@ def test_a_damaged_study_hides_no_other(sites):
     assert "proposal.json cannot be read" in str(book.damaged["visits"])
     with pytest.raises(NotFoundError, match="it knows other"):
         book.named("third")
+
+
+def start_at(sites, name, block, signer=None):
+    """Let a member keep a start that nobody else knows yet; return the contract."""
+    record, contract = sites.record(name, "visits"), bytes([block]) * 20
+    approvals = record.possible_charter(record.invited).approvals
+    start = Start(
+        proposal=record.proposal.hash(), approvals=approvals, contract=contract, block=block, time=9
+    )
+    signature = own_signer(sites.home(signer or name)).sign_digest(
+        study_digest(record.proposal.federation, start)
+    )
+    StudyBook(sites.home(name)).add_start(record, SignedStart(start, signature))
+    return contract
+
+
+def test_only_an_approver_can_sign_a_start(sites):
+    proposed(sites, approvers=("north", "east", "west"))
+    with pytest.raises(VerificationError, match="who has not approved"):
+        start_at(sites, "north", 9, signer="coast")
+
+
+def test_a_start_that_nobody_has_heard_of_gives_way_to_the_one_in_use(sites):
+    proposed(sites, approvers=("north", "east", "west"))
+    members, own = require_founded(sites.home("north")).addresses, sites.address("south")
+    start_at(sites, "south", 5)  # and its node stops
+    in_use = start_at(sites, "north", 9)
+    north, south, east = exchanges(sites, NAMES[:3], [])
+    for _ in range(3):
+        north.look(members), east.look(members)
+    assert north.is_shared(sites.record("north", "visits"), members[0], members)
+    for node in (south, north, east, south):
+        node.look(members)
+    for _ in range(2):
+        record = sites.record("south", "visits")
+        if record.start.author(record.proposal) == own:
+            assert not south.is_shared(record, own, members)
+    assert {sites.record(name, "visits").federation.contract for name in NAMES[:3]} == {in_use}

@@ -164,12 +164,13 @@ def test_a_finished_study_wakes_for_a_member_that_lacks_its_documents(nodes):
         if path.is_file() and (path.read_bytes().startswith(b"the documents of") or last.endswith(path.name)):
             path.unlink()
     time.sleep(5)
-    before = len(nodes.nodes["south"].said)
+    before = {name: len(nodes.nodes[name].said) for name in ("north", "south")}
     nodes.start("east")
     until(
         (folder / "statistics" / "model.bin").exists, nodes.nodes["east"].last_words, seconds=studies.SECONDS
     )
-    woken = [line for line in nodes.nodes["south"].said[before:] if line.get("study") == "declined"]
+    said = (line for name, lines in before.items() for line in nodes.nodes[name].said[lines:])
+    woken = [line for line in said if line.get("study") == "declined"]
     assert "started" in {line["event"] for line in woken}, "it had a thread all the time"
 
 

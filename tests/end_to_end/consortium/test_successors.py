@@ -172,3 +172,15 @@ def test_a_successor_changes_the_settings_that_are_named_and_no_other(sites, pai
     )
     basis = settings(sites, "second").basis
     assert (float(basis.ridge), basis.site_intercepts, basis.min_units) == (2, True, 3)
+
+
+def test_an_approval_of_a_successor_takes_the_files_of_its_predecessor(sites, pair):
+    north, south = pair
+    Path("plan.toml").write_text(PLAN)
+    north.propose("first", "rows.csv", task="statistics", options={"plan": "plan.toml"}, purpose="Describe")
+    north.propose("again", predecessor="first", purpose="Again")
+    sites.share()
+    with pytest.raises(ConfigurationError, match="name your table"):
+        south.studies["again"].approve()
+    south.studies["first"].approve("rows.csv")
+    assert south.studies["again"].approve().own.size == 128

@@ -64,6 +64,9 @@ class World:
         self.now, self.away, self.summed, self.votes = time.time(), set(), (), {}
         self.addresses = dict(zip(NAMES, founded(self.sites.home("north")).addresses, strict=True))
         self.members = [*NAMES]
+        self.shrinking = {
+            name: Shrinking(self.folder(name), self.addresses[name], consortium.QUIET) for name in NAMES
+        }
         patch.setattr(time, "time", lambda: self.now)
 
     @property
@@ -88,7 +91,7 @@ class World:
         self._note()
         for name in self._running():
             record = self.sites.record(name, STUDY)
-            overdue = Shrinking(record.folder, self.addresses[name], consortium.QUIET).overdue(record)
+            overdue = self.shrinking[name].overdue(record)
             file = founded(record.folder)
             gone = [one for one, at in file.places.items() if file.addresses[at] in record.leavers]
             gone += [one for one in file.places if one not in self.members]
@@ -289,6 +292,17 @@ def test_a_member_that_holds_up_the_first_sum_is_voted_out_as_far_as_all_approva
     assert (world.summary("north").members, world.summary("north").wait.awaited) == (INVITED, ("west",))
     world.step(2 * DAY)
     assert world.summary("north").members == members
+
+
+def test_a_restart_after_the_deadline_is_no_cause_for_a_removal(world):
+    world.approve("north", least=3, keeps_rows=True)
+    for name in INVITED[1:]:
+        world.approve(name, least=3)
+    world.step()
+    world.away.add("west")
+    world.step(15 * DAY)
+    world.step(60)
+    assert world.summary("north").members == INVITED
 
 
 def test_no_state_is_without_a_way_out(proposed):

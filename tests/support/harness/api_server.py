@@ -15,10 +15,12 @@ from support.harness.waiting import PATIENCE, until
 
 
 @contextmanager
-def online(workspace: Path) -> Iterator[str]:
-    """Serve a workspace on a free port of the loopback."""
+def online(workspace: Path, **state: object) -> Iterator[str]:
+    """Serve a workspace on a free port of the loopback; `state` is what a node would give its page."""
     listening = socket.create_server(("127.0.0.1", 0))
     app = create_app(Settings(workspace=workspace))
+    for name, value in state.items():
+        setattr(app.state, name, value)
     server = uvicorn.Server(uvicorn.Config(app, log_level="warning"))
     thread = threading.Thread(target=server.run, args=([listening],), daemon=True)
     thread.start()

@@ -139,8 +139,8 @@ def concerns_in(
         found = _of_contract(home, chain, standing, at_home=at_home)
         found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
         found += tuple(_for_reader(one, at_home) for one in _of_policy(home))
-    if any(one.kind == CHAIN_AWAY for one in found):
-        found = tuple(one for one in found if one.kind not in _OF_OTHERS)
+    for cause in [one for one in found if one.kind == CHAIN_AWAY]:
+        found = tuple(one for one in found if not _follows_from(one, cause))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
@@ -148,6 +148,13 @@ def concerns_in(
         "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
     )
     return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
+
+
+def _follows_from(concern: Concern, chain_away: Concern) -> bool:
+    """Return whether a concern says only again that the chain's host is away."""
+    failure = concern.what.partition(": ")[2].rstrip(".")
+    is_same_link = concern.kind == LINK_FAILS and bool(failure) and failure in chain_away.what
+    return is_same_link or concern.kind in _OF_OTHERS
 
 
 def _of_study(

@@ -323,5 +323,6 @@ def _of_proposal(record: StudyRecord, answers: tuple[Reply, ...], wait: Wait | N
         anew = f"`ledgerfed study propose NAME --from {record.name}` asks anew"
         return f"{said}, and it could not start in time; {anew}"
     if wait.awaits is Awaits.ANSWERS and wait.command.startswith("ledgerfed study show"):
-        return f"{said}; {awaited_in_words(wait)} until {clock(wait.until)}"
+        end = record.proposal.deadline if time.time() < record.proposal.deadline else wait.until
+        return f"{said}; {awaited_in_words(wait)} until {clock(end)}"
     return f"{said}; {wait_in_words(wait)}"
