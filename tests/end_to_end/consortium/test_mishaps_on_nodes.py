@@ -158,11 +158,12 @@ def test_a_finished_study_is_left_alone_when_a_member_is_removed(nodes):
 def test_a_finished_study_wakes_for_a_member_that_lacks_its_documents(nodes):
     nodes.nodes["east"].end()
     folder = nodes.home("east") / "studies" / "declined"
-    (folder / "statistics" / "model.bin").unlink()
-    last = lf.open(nodes.home("south"), study="declined")._model().hash().hex()
-    for path in (folder / "blobs").rglob("*"):
-        if path.is_file() and (path.read_bytes().startswith(b"the documents of") or last.endswith(path.name)):
-            path.unlink()
+    model = folder / "statistics" / "model.bin"
+    lost, files = model.read_bytes(), [path for path in (folder / "blobs").rglob("*") if path.is_file()]
+    gone = [path for path in files if path.read_bytes().startswith((lost, b"the documents of"))]
+    assert lost in [path.read_bytes() for path in gone]
+    for path in (model, *gone):
+        path.unlink()
     time.sleep(5)
     before = {name: len(nodes.nodes[name].said) for name in ("north", "south")}
     nodes.start("east")

@@ -67,8 +67,8 @@ def _record() -> None:
         _note("dealing", member, tuple(values), made.public, made.shares)
         return made
 
-    def encrypting(readers, context, content):
-        sealed = encrypt(readers, context, content)
+    def encrypting(readers, context, content, key=None):
+        sealed = encrypt(readers, context, content, key)
         _note("plain", context, content, sealed)
         return sealed
 
