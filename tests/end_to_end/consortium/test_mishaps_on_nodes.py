@@ -24,6 +24,7 @@ from ledgerfed.membership.consent import open_offers
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.node.runtime.studies.overview import summary_named
+from ledgerfed.node.runtime.studies.study_node import ANSWERING_SECONDS
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]
 FOUR = consortium.NAMES
@@ -164,15 +165,13 @@ def test_a_finished_study_wakes_for_a_member_that_lacks_its_documents(nodes):
     assert lost in [path.read_bytes() for path in gone]
     for path in (model, *gone):
         path.unlink()
-    time.sleep(5)
+    time.sleep(ANSWERING_SECONDS + 15)
     before = {name: len(nodes.nodes[name].said) for name in ("north", "south")}
     nodes.start("east")
-    until(
-        (folder / "statistics" / "model.bin").exists, nodes.nodes["east"].last_words, seconds=studies.SECONDS
-    )
+    until(model.exists, nodes.nodes["east"].last_words, seconds=studies.SECONDS)
     said = (line for name, lines in before.items() for line in nodes.nodes[name].said[lines:])
     woken = [line for line in said if line.get("study") == "declined"]
-    assert "started" in {line["event"] for line in woken}, "it had a thread all the time"
+    assert {line["event"] for line in woken} == {"started"}
 
 
 def test_a_partner_says_once_that_the_founder_is_away_and_blames_nobody_else(nodes):

@@ -103,7 +103,7 @@ class StudyNode:
         self.bell: Bell | None = None
         self._folder, self._shared, self._book = folder, shared, StudyBook(folder)
         self._me = shared.consortium.setup.signer.address
-        tell = StudyReporter(shared.consortium.control.tell, folder.name)
+        tell = StudyReporter(shared.consortium.control.tell, folder.name, only_answers=is_called)
         self._control = replace(shared.consortium.control, tell=tell, stop=threading.Event())
         self._joined = file_stamp(folder / JOINED)
         self._note: StateReporter | None = None
