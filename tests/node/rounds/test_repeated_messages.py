@@ -134,11 +134,11 @@ class Round:
         return RosterVote(one.index, self.roster, one.signature(roster_digest(*context)))
 
     def roster_votes(self, said):
-        opener, before = self._opener(), len(self.network.said)
+        opener = self._opener()
         self._hear(VOTE, said, lambda one: self._vote(one).to_bytes())
         opener.listen()
         opener.while_scored()
-        return any(message.topic == PART for message in self.network.said[before:])
+        return OWN in opener._parts  # it is sent to the relayer alone, which may be this node
 
     def parts(self, said):
         def part(one):

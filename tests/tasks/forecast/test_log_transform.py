@@ -76,15 +76,21 @@ def test_no_forecast_or_band_is_negative_where_the_history_never_was(shops):
 
 @pytest.mark.ci
 def test_members_with_zeros_and_refunds_share_the_logarithms_without_harm(shops):
-    """They join a federation that others have founded, so their forecasts must not suffer."""
+    """They join a federation that others have founded, so their forecasts must not suffer.
+
+    Their partners may lose what the global model would add in their own unit, and no more.
+    """
     zeros = changed(shops[1], dict.fromkeys(range(5, 415, 31), 0.0))
     refunds = changed(shops[2], dict.fromkeys(range(5, 415, 61), -60.0))
     members = (zeros, refunds, *shops[3:])
     played = [play(members, basis, 60, {}, 2, lambda _: None) for basis in (OWN, LOGARITHM)]
     assert {verdict.admitted for verdict in played[1].decided[-1].verdicts[:4]} == {True}
-    for own, logarithm in zip(*(one.members for one in played), strict=True):
+    for own, logarithm in zip(*(one.members[:2] for one in played), strict=True):
         errors = [np.abs(one.values - _paths(one, 7))[:, one.trained :] for one in (own, logarithm)]
         assert np.nanmean(errors[1]) < 1.03 * np.nanmean(errors[0])
+    for one in played[1].members:
+        together, alone = (np.abs(one.values - found.paths)[:, one.trained :] for found in one.forecasts(7))
+        assert np.nanmean(together) < 1.001 * np.nanmean(alone)
 
 
 def test_a_member_whom_logarithms_do_not_suit_gets_no_forecast_beyond_all_measure():

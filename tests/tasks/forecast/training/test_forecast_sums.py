@@ -94,7 +94,8 @@ def test_a_value_changes_one_update_at_most_and_lies_in_its_span(name):
         for k in (found := touched(sent, summands([changed(panel, row % rows)], config))):
             assert sent[k].spends[0].first <= seconds[row] <= sent[k].spends[0].last
         assert len(found) <= 1
-    assert touched(sent, summands([changed(panel, border + 1)], config)) == [1]
+    known = border + 1 + int(np.isnan(panel.target[border + 1]))
+    assert touched(sent, summands([changed(panel, known)], config)) == [1]
 
 
 @pytest.mark.threat("H2")
