@@ -43,6 +43,7 @@ from ledgerfed.tasks.risk.model.sum_choice import sums_of
 from ledgerfed.tasks.risk.model.task import RiskTask
 from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.node import BATCHES
+from ledgerfed.transport.envelope import MAX_TOPIC_BYTES
 
 DOCS = Path(__file__).parents[2] / "docs"
 MEMBERS, KILLED, FLIPPED = range(7), 3, 5
@@ -67,8 +68,14 @@ def run_recorded(script: str, folder: Path) -> None:
 
 
 def messages(folder: Path) -> dict[str, bytes]:
+    """Return all that nodes have sent: as it travelled, and as the study's members read it."""
     sent = enumerate(recorded(folder, "message"))
-    return {f"{kind} {topic} from {sender} #{at}": data for at, (sender, kind, topic, data) in sent}
+    found = {f"{kind} {topic} by {sender} #{at}": data for at, (sender, kind, topic, data) in sent}
+    for at, (context, content, _) in enumerate(recorded(folder, "plain")):
+        kind = next(one for one in ("message", "request", "answer") if context.endswith(one.encode()))
+        topic = "" if kind == "answer" else content[:MAX_TOPIC_BYTES].rstrip(b"\0").decode()
+        found[f"plain {kind} {topic} from a member #{at}"] = content
+    return found
 
 
 def cohort_of(home: Path) -> Cohort:
@@ -231,8 +238,8 @@ def test_a_share_is_only_with_its_dealer_and_its_holder_until_the_batch_is_over(
     assert not any(name in shares and str(clinics.home(1)) in place for name, place in seen)
 
     summed = sum(len(opened.roster) for _, _, opened in clinics.sums())
-    letters = [data for name, data in places.items() if name.startswith("answer share ") and data]
-    assert len(letters) >= 4 * summed  # the recorder has seen the shares travel, encrypted
+    for kind, each in (("plain request share ", 1), ("plain answer ", 4)):  # the recorder saw shares travel
+        assert sum(name.startswith(kind) and bool(data) for name, data in places.items()) >= each * summed
     for where in ("bundle.zip", " from "):
         assert len({name for name, place in seen if name in proofs and where in place}) >= summed, where
 

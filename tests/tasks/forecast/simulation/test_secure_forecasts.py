@@ -99,7 +99,7 @@ def test_the_command_takes_privacy_and_leaves_epsilon_to_risk(tmp_path):
     shops(*[120] * 4).to_csv(table := tmp_path / "shops.csv", index=False)
     asked = ["simulate", str(table), "--family", "ar", "--privacy", "secure-sum"]
     notes = json.loads(CliRunner().invoke(app, [*asked, "--json"]).stdout)["notes"]
-    assert "updates are hidden; 1 sum of 4 members made the model" in notes
+    assert any(note.startswith("updates are hidden; 1 sum of 4 members made the model") for note in notes)
     assert "--epsilon belongs to --task risk" in str(
         CliRunner().invoke(app, [*asked, "--epsilon", "1"]).exception
     )
