@@ -54,6 +54,8 @@ if TYPE_CHECKING:
 
 CROWD = 8
 """Every member answers, and all start together: each CROWD of them put four blocks between two questions."""
+PARTS_OF_A_WINDOW = 12
+"""That pause is one such part of the commit window at most, so that who asked too early is still in time."""
 
 
 class Recovery:
@@ -180,7 +182,8 @@ class Recovery:
     def _have_peers_answered(self) -> bool:
         """Ask all others what this key has signed; return whether enough validators have answered."""
         question, others = self._chain.view.transcript, len(self._chain.view.members) - 1
-        if self._asked_in is not None and 0 <= self._chain.head - self._last_asked_in < 4 * (others // CROWD):
+        pause = min(4 * (others // CROWD), self._chain.config.windows.commit // PARTS_OF_A_WINDOW)
+        if self._asked_in is not None and 0 <= self._chain.head - self._last_asked_in < pause:
             return False
         self._last_asked_in = self._chain.head
         answered = {

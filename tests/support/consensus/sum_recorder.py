@@ -165,6 +165,8 @@ class Watched:
         for message in self.network.said:
             if message.topic == PART:
                 parts[message.sender][Part.from_bytes(message.data).share] = None
+        most = max(map(len, parts.values()))  # a relayer keeps its part to itself
+        parts = {sender: own for sender, own in parts.items() if len(own) == most}
         return {
             open_sum(terms, dict(zip(parts, own, strict=True)))[0]
             for own in zip(*parts.values(), strict=True)
