@@ -70,9 +70,9 @@ def test_the_round_ends_though_f_holders_and_a_fifth_of_the_members_are_killed(w
     on_committee = sorted(range(holders), key=world.agents[0].node.chain.rank)[: world.config.faults]
     others = list(range(nodes - nodes // 5, nodes))
     network.doomed = dict.fromkeys(on_committee + others * (step in MEMBERS_STEPS), step)
-    if step == "part":  # the relayer sends none, and dies one step earlier
-        network.doomed[on_committee[0]] = "vote"
     watched.run(1, until=lambda: bool(network.dead))
+    if step == "part":  # the holder that collects the parts sends none
+        watched.kill(*{*on_committee} - network.dead)
     if step not in MEMBERS_STEPS:
         watched.kill(*others)
     watched.run(1)
