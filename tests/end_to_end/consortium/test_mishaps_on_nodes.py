@@ -24,7 +24,6 @@ from ledgerfed.membership.consent import open_offers
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.node.runtime.studies.overview import summary_named
-from ledgerfed.node.runtime.studies.study_node import ANSWERING_SECONDS
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]
 FOUR = consortium.NAMES
@@ -165,13 +164,17 @@ def test_a_finished_study_wakes_for_a_member_that_lacks_its_documents(nodes):
     assert lost in [path.read_bytes() for path in gone]
     for path in (model, *gone):
         path.unlink()
-    time.sleep(ANSWERING_SECONDS + 15)
-    before = {name: len(nodes.nodes[name].said) for name in ("north", "south")}
+    journals = [
+        nodes.home(name) / "studies" / "declined" / "ledgerfed.sqlite-wal" for name in ("north", "south")
+    ]
+    until(lambda: not any(map(Path.exists, journals)), "the study's threads to end", seconds=studies.SECONDS)
     nodes.start("east")
-    until(model.exists, nodes.nodes["east"].last_words, seconds=studies.SECONDS)
-    said = (line for name, lines in before.items() for line in nodes.nodes[name].said[lines:])
-    woken = [line for line in said if line.get("study") == "declined"]
-    assert {line["event"] for line in woken} == {"started"}
+    until(
+        lambda: model.exists() and model.read_bytes() == lost,
+        nodes.nodes["east"].last_words,
+        seconds=studies.SECONDS,
+    )
+    assert any(map(Path.exists, journals))
 
 
 def test_a_partner_says_once_that_the_founder_is_away_and_blames_nobody_else(nodes):
