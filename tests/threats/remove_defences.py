@@ -24,7 +24,7 @@ PARTS = (
     "docs",
     "ledgerfed",
     "migrations",
-    "studies",
+    "experiments",
     "tests",
 )
 LEFT_OUT = shutil.ignore_patterns("node_modules")
