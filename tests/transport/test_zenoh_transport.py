@@ -560,7 +560,8 @@ def test_a_member_that_floods_is_hardly_read_and_the_others_are_heard(
             honest.extend(m.data for m in listener.receive("leaves", 1) if m.sender == 0) or len(honest) >= 30
         )
     )
-    assert honest == [b"%d" % number for number in range(0, 3000, 100)]
+    # Each once, in any order: a renewed subscription does not wait behind the flood, and the older ones do.
+    assert sorted(map(int, honest)) == list(range(0, 3000, 100))
     assert 0 < checked.count((2, 1)) <= MAX_A_SECOND
     assert checked.count((2, 0)) <= MAX_A_SECOND
 
