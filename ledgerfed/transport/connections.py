@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 import socket
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from ipaddress import ip_address
@@ -21,6 +21,7 @@ from urllib.parse import urlsplit
 
 Address = tuple[str, int]
 _DESCRIPTORS: Final = Path("/dev/fd")
+CAN_END: Final = _DESCRIPTORS.is_dir()
 _BYTES_ACKED, _BYTES_RECEIVED = slice(120, 128), slice(128, 136)
 """`tcpi_bytes_acked` and `tcpi_bytes_received` in Linux's `struct tcp_info`."""
 _AS_IT_IS: Final = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)
@@ -48,19 +49,33 @@ class Connection:
         return port == self.here[1]
 
 
-def shut_down(is_unwanted: Callable[[Connection], bool]) -> None:
-    """End this process's connections for which `is_unwanted` holds."""
+_Reader = Callable[[int], Connection | None]
+
+
+def shut_down(is_unwanted: Callable[[Connection], bool], how: int = socket.SHUT_RDWR) -> None:
+    """End this process's connections for which `is_unwanted` holds; with SHUT_RD they can still send."""
     for descriptor, found in descriptors(is_unwanted).items():
         with suppress(OSError):  # it has ended meanwhile
-            _shut_down(descriptor, found)
+            _shut_down(descriptor, found, _connection, how)
+
+
+def stop_listening(urls: Collection[str]) -> None:
+    """Make this process's servers at these URLs refuse further callers; only Linux does so."""
+    for descriptor, found in _found(_server, lambda one: any(map(one.came_in_at, urls))).items():
+        with suppress(OSError):
+            _shut_down(descriptor, found, _server, socket.SHUT_RDWR)
 
 
 def descriptors(is_wanted: Callable[[Connection], bool]) -> dict[int, Connection]:
     """Return this process's connections for which `is_wanted` holds, by descriptor."""
+    return _found(_connection, is_wanted)
+
+
+def _found(read: _Reader, is_wanted: Callable[[Connection], bool]) -> dict[int, Connection]:
     wanted = {}
-    for entry in _DESCRIPTORS.iterdir() if _DESCRIPTORS.is_dir() else ():
-        with suppress(OSError):  # it is no connected socket, or not any more
-            found = _connection(int(entry.name))
+    for entry in _DESCRIPTORS.iterdir() if CAN_END else ():
+        with suppress(OSError):  # it is no such socket, or not any more
+            found = read(int(entry.name))
             if found is not None and is_wanted(found):
                 wanted[int(entry.name)] = found
     return wanted
@@ -96,13 +111,13 @@ def _counted(descriptor: int, field: slice) -> int | None:
     return int.from_bytes(info[field], sys.byteorder) if len(info) == field.stop else None
 
 
-def _shut_down(descriptor: int, expected: Connection) -> None:
+def _shut_down(descriptor: int, expected: Connection, read: _Reader, how: int) -> None:
     """End a connection, unless its descriptor has meanwhile been closed and given to another."""
     held = os.dup(descriptor)
     try:
-        if _connection(held) == expected:
+        if read(held) == expected:
             with _borrowed(held) as own:
-                own.shutdown(socket.SHUT_RDWR)
+                own.shutdown(how)
     finally:
         os.close(held)
 
@@ -112,6 +127,15 @@ def _connection(descriptor: int) -> Connection | None:
         if own.family not in (socket.AF_INET, socket.AF_INET6):
             return None
         return Connection(own.getsockname()[:2], own.getpeername()[:2])
+
+
+def _server(descriptor: int) -> Connection | None:
+    """Return a listening socket as a connection to nobody."""
+    with _borrowed(descriptor) as own:
+        is_internet = own.family in (socket.AF_INET, socket.AF_INET6)
+        if not is_internet or not own.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
+            return None
+        return Connection(own.getsockname()[:2], ("", 0))
 
 
 @contextmanager

@@ -8,10 +8,14 @@ Rules:
 - changed links need another zenoh session, since zenoh reads its settings once: the old one is closed, a new
   one is opened, and messages on their way may be lost;
 - zenoh 1.10 can lose a node's subscriptions for good at some other nodes, if they arrive while it computes
-  its routes. So a node repeats its subscriptions regularly, each time under another name;
+  its routes. So a node repeats its subscriptions regularly, each time under another name. What
+  arrives under a new name overtakes a backlog under the older ones; no rule depends on the order of messages;
 - zenoh 1.10 finishes the handshakes under way after it has closed a session's links. Such a link outlives the
   session: its reader panics on the emptied routes, while its keep-alives stop the neighbour from dialling
-  again. So handshakes are ended before a session is closed, and any link that is left afterwards;
+  again. So the port and its handshakes are ended before a session is closed, and any link that is left
+  afterwards;
+- zenoh 1.10 panics if a neighbour ends a link while the session closes, as when nodes stop together: it
+  removes that link's subscriptions from routes that are gone. So the links are ended first, and awaited;
 - a panic in an open session poisons its locks. That ends no node: the next `follow` replaces the session;
 - a node that receives nothing any more reconnects too. Members ask all others regularly, so silence means
   that its session has failed.
@@ -37,7 +41,7 @@ import zenoh
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.transport import zenoh_threads
-from ledgerfed.transport.connections import Connection, shut_down
+from ledgerfed.transport.connections import CAN_END, Connection, shut_down, stop_listening
 from ledgerfed.transport.envelope import EVERYONE
 from ledgerfed.transport.in_process import MAX_MESSAGE_BYTES
 from ledgerfed.transport.stalls import StallWatch, Waits
@@ -51,6 +55,8 @@ SLOW_SECONDS: Final = 5.0
 """zenoh's default; a link of 10 Mbit/s carries 6 MB in it."""
 LEASE_SECONDS: Final = 4.0
 """A neighbour that has sent nothing for so long counts as gone."""
+PARTING_SECONDS: Final = 2.0
+"""How long a session that is to be closed waits for the end of its links."""
 RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 960.0
 """After so long without any message the node reconnects; then after twice as long, and so on."""
 _SETTINGS: Final = {
@@ -117,6 +123,7 @@ class Wire:
         self._declared: deque[tuple[Any, Any]] = deque()
         self._heard, self._patience = time.monotonic(), inf  # there may be nobody yet
         self._stalls: StallWatch | None = None
+        self._ends: dict[str, threading.Event] = {}
         self._waits = Waits()
         self._tunnelled = TunnelledLinks(None)
 
@@ -201,7 +208,13 @@ class Wire:
         linked, wake = partial(self._connections, session), partial(self._wake, session)
         stalls = self._stalls = StallWatch(linked, STUCK_SECONDS, PAUSE_SECONDS, self._waits, wake)
 
-        def on_link(_: object) -> None:
+        ends = self._ends = {}
+
+        def on_link(event: zenoh.TransportEvent) -> None:
+            if event.kind == zenoh.SampleKind.PUT:
+                ends.setdefault(str(event.transport.zid), threading.Event())
+            elif (ended := ends.pop(str(event.transport.zid), None)) is not None:
+                ended.set()
             stalls.links_changed()
             self._on_link()
 
@@ -234,17 +247,14 @@ class Wire:
     def _close(self) -> None:
         """Close the session, and leave none of its connections open."""
         session = self._session
-        listening = [
-            url for url in (self._plan.listen if self._plan else None, self._tunnelled.inner_url) if url
-        ]
         if session is None:
             return
         if self._stalls is not None:
             self._stalls.close()
-        linked = self._connections(session)
+        ends, linked = tuple(self._ends.values()), self._connections(session)
         with self._surviving(session):
-            if listening and not session.is_closed():
-                shut_down(lambda found: any(map(found.came_in_at, listening)) and found not in linked)
+            if CAN_END and not session.is_closed():
+                self._part(linked, () if session is self._poisoned else ends)
         with self._surviving(session):
             session.close()  # a poisoned one frees its port, and panics at its first link
         if left := linked | self._connections(session):
@@ -252,6 +262,21 @@ class Wire:
         self._tunnelled.close()
         self._session = self._plan = self._poisoned = None
         self._declared.clear()
+
+    def _part(self, linked: frozenset[Connection], ends: Sequence[threading.Event]) -> None:
+        """Accept no more callers, end the links after what they still send, and await their `ends`.
+
+        zenoh dials again at once, but a link gets no subscriptions in its first tenth of a second.
+        """
+        urls = [url for url in (self._plan.listen if self._plan else None, self._tunnelled.inner_url) if url]
+        if urls:
+            stop_listening(urls)
+            shut_down(lambda found: any(map(found.came_in_at, urls)) and found not in linked)
+        if linked:
+            shut_down(linked.__contains__, socket.SHUT_RD)
+        deadline = time.monotonic() + PARTING_SECONDS
+        for ended in ends:
+            ended.wait(max(0.0, deadline - time.monotonic()))
 
     def _connections(self, session: zenoh.Session) -> frozenset[Connection]:
         with self._surviving(session):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 
 import pytest
@@ -65,6 +66,29 @@ class SlowRoute:
 def stack() -> Iterator[ExitStack]:
     with ExitStack() as found:
         yield found
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("dialled", [1, 5], ids=["star", "mesh"])
+def test_nodes_that_stop_together_make_zenoh_print_no_panic(capfd, dialled: int) -> None:
+    """Closing the sessions at once, without ending their links first, panics in about one try of three."""
+    for _ in range(5):
+        urls, nodes = [f"tcp://127.0.0.1:{reserved_port()}" for _ in range(6)], []
+        heard: list[set[bytes]] = [set() for _ in urls]
+        for index, (url, own) in enumerate(zip(urls, heard, strict=True)):
+            nodes.append(Wire("root", index, lambda sample, own=own: own.add(sample.payload.to_bytes())))
+            nodes[-1].follow(Plan(url, tuple(urls[: min(index, dialled)])))
+
+        def all_hear_all(nodes=nodes, heard=heard) -> bool:
+            for index, node in enumerate(nodes):
+                node._renew()
+                node.put(bytes([index]), b"")
+            return all(len(own) == 5 for own in heard)
+
+        until(all_hear_all, pause=0.1)
+        with ThreadPoolExecutor(len(nodes)) as pool:
+            list(pool.map(Wire.close, nodes))
+    assert "panicked" not in capfd.readouterr().err
 
 
 def replace_session_during_a_handshake(stack: ExitStack) -> tuple[Wire, Wire]:
