@@ -264,3 +264,21 @@ def test_a_start_that_nobody_has_heard_of_gives_way_to_the_one_in_use(sites):
         if record.start.author(record.proposal) == own:
             assert not south.is_shared(record, own, members)
     assert {sites.record(name, "visits").federation.contract for name in NAMES[:3]} == {in_use}
+
+
+def test_documents_that_several_members_list_are_fetched_once(sites, monkeypatch):
+    record = proposed(sites, approvers=("north", "east"))
+    answer_study(sites.home("west"), "visits", Stance.DECLINE)
+    members, asked, request = record.proposal.invited, [], InProcessTransport.request
+
+    def counted(transport, peer, protocol, data, sender):
+        asked.append(sender)
+        return request(transport, peer, protocol, data, sender)
+
+    monkeypatch.setattr(InProcessTransport, "request", counted)
+    nodes = exchanges(sites, NAMES, [])
+    seen = [[node.look(members) for node in nodes] for _ in range(4)][-1]
+    assert {len(one.answers) for (one,) in seen} == {4}
+    assert [asked.count(index) for index, name in enumerate(NAMES) if name != "west"] == [1] * (
+        len(NAMES) - 1
+    )
