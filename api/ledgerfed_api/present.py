@@ -31,7 +31,7 @@ from ledgerfed.store.records import ReputationRecord, RoundRecord, TrailRecord
 from ledgerfed_api import present_epochs as epochs
 from ledgerfed_api import schemas
 from ledgerfed_api.sum_figures import sum_of
-from ledgerfed_api.view import View
+from ledgerfed_api.view import Named, View
 
 TASKS: Final = {
     FORECAST: FORECAST,
@@ -42,8 +42,6 @@ TASKS: Final = {
     CONSORTIUM: CONSORTIUM,
 }
 """The value of the field `task` for each built-in task."""
-
-Named = Callable[[int], str | None]
 
 
 def federation(view: View) -> schemas.Federation:
@@ -61,7 +59,7 @@ def federation(view: View) -> schemas.Federation:
         privacy=None if view.config is None else SECURE_SUM if view.is_hidden else OPEN,
         genesis=None if start is None else _genesis(start),
         epoch=None if start is None else epochs.epoch(view, state.epoch),
-        proposal=epochs.proposal(state),
+        proposal=epochs.proposal(state, view.name),
         owner=epochs.owner(state).owner,
         nodes=len(state.members),
         round=None if start is None else state.round,
@@ -114,8 +112,15 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
         ],
         fallen=fell,
         fit=_fit(decided.fit.document()) if decided.fit else None,
-        sum=schemas.Sum(**asdict(opened)) if opened else None,
+        sum=hidden_sum(view, asdict(opened)) if opened else None,
     )
+
+
+def hidden_sum(view: View, opened: Mapping[str, Any]) -> schemas.Sum:
+    """Return a sum of secure aggregation, with the names of its members."""
+    named = view.named(opened, "roster", "holders", "signers")
+    descent = opened["descent"] and view.named(opened["descent"], "rejected", "opposed")
+    return schemas.Sum(**named | {"faults": [*map(view.named, opened["faults"])], "descent": descent})
 
 
 def verdict_of(reason: Reason) -> schemas.Verdict:

@@ -11,12 +11,13 @@ from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.protocol.replay.rounds import DisputeTrace
 from ledgerfed.protocol.transition import Fault
 from ledgerfed_api import schemas
-from ledgerfed_api.view import View
+from ledgerfed_api.view import Named, View
 
 
 def epoch(view: View, record: Epoch) -> schemas.Epoch:
     """Return an epoch."""
     convicted = {node for d in view.state.disputes if d.epoch is record for node in d.culprits}
+    removed = [node for node in record.committee if node in convicted]
     known = view.state.epochs[max(record.number - 1, 0)].members
     return schemas.Epoch(
         number=record.number,
@@ -24,21 +25,23 @@ def epoch(view: View, record: Epoch) -> schemas.Epoch:
         block=record.block,
         config_hash=to_hex(record.config_hash),
         committee=list(record.committee),
+        committee_members=[*map(view.name, record.committee)],
         quorum=record.quorum,
         min_updates=record.min_updates,
-        removed=[node for node in record.committee if node in convicted],
+        removed=removed,
+        removed_members=[*map(view.name, removed)],
         transcript=to_hex(record.transcript),
-        change=None if record.change is None else _change(record.change, len(known)),
+        change=None if record.change is None else _change(record.change, len(known), view.name),
         finalized=record.block <= view.finalized,
     )
 
 
-def proposal(state: FederationState) -> schemas.Proposal | None:
+def proposal(state: FederationState, name: Named = lambda _: None) -> schemas.Proposal | None:
     """Return what is announced for the next epoch."""
     told = state.proposed
     if told is None:
         return None
-    change = _change(told.change, len(state.members))
+    change = _change(told.change, len(state.members), name)
     return schemas.Proposal(epoch=told.epoch, block=told.at.block_number, due=state.due, change=change)
 
 
@@ -59,6 +62,7 @@ def dispute(view: View, number: int, record: DisputeTrace) -> schemas.Dispute:
             "round": event.round,
             "fault": Fault(event.fault).name,
             "nodes": sorted(record.culprits),
+            "members": [*map(view.name, sorted(record.culprits))],
             "proof": to_hex(event.proof),
             "contested": event.contested,
             "aborted": record.aborted,
@@ -68,7 +72,7 @@ def dispute(view: View, number: int, record: DisputeTrace) -> schemas.Dispute:
     )
 
 
-def _change(found: protocol.Change, known: int) -> schemas.Change:
+def _change(found: protocol.Change, known: int, name: Named) -> schemas.Change:
     """Return a change; `known` registry indices were given out before it."""
     return schemas.Change(
         change_hash=to_hex(found.hash()),
@@ -77,7 +81,9 @@ def _change(found: protocol.Change, known: int) -> schemas.Change:
         committee=list(found.committee),
         min_updates=found.min_updates,
         entries=[
-            schemas.Entry(node=node, address=_person(address), effect=_effect(address, node >= known))
+            schemas.Entry(
+                node=node, member=name(node), address=_person(address), effect=_effect(address, node >= known)
+            )
             for node, address in zip(found.indices, found.addresses, strict=True)
         ],
     )

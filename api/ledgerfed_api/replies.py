@@ -24,7 +24,7 @@ from ledgerfed_api.memory import IMMUTABLE
 from ledgerfed_api.view import View
 
 JSON = "application/json"
-REVISION = "10"
+REVISION = "11"
 """Goes up when a round is spelled differently, so that neither clients nor the store repeat old bytes."""
 _MOVING = ("head", "latest", "finalized")
 

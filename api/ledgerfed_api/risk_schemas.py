@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 from pydantic import AfterValidator, Field, StrictBool, StrictInt
 
 from ledgerfed.audit.results.figures import NO_DEVICE, SELF_REPORTED
-from ledgerfed_api.schemas import Hash, Meta, Page, Schema, replaced_by
+from ledgerfed_api.schemas import Hash, Meta, Name, Page, Schema, replaced_by
 
 MOST_CASES: Final = 1000
 MOST_COLUMNS: Final = 512
@@ -53,6 +53,7 @@ class MemberCases(Schema):
     """How many of a member's cases count in the model; null is what the ledger does not know."""
 
     node: int
+    member: Name = None
     cases: int | None = Field(description="Those that it declares")
     events: int | None
     sent: int | None = Field(description="Those behind its update; 0 if it sent none")
@@ -98,6 +99,7 @@ class MemberGain(Schema):
     """What a member reports of the federated model, and of its local one."""
 
     node: int
+    member: Name = None
     cases: int
     events: int
     auroc: Real

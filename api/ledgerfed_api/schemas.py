@@ -40,6 +40,7 @@ def replaced_by(name: str) -> Any:
 
 
 Name = Annotated[str | None, Field(description="The member's name; null where nobody has told it here")]
+Names = Annotated[list[Name], Field(description="Their names, in the same order")]
 
 
 class Schema(BaseModel):
@@ -105,6 +106,7 @@ class Entry(Schema):
     """What an epoch changes about one registry index."""
 
     node: int
+    member: Name = None
     address: Address | None = Field(description="The new key; null lets the node leave")
     effect: Literal["joins", "leaves", "new key"]
 
@@ -128,9 +130,11 @@ class Epoch(Schema):
     block: int
     config_hash: Hash
     committee: list[int] = Field(description="Registry indices of the validators, by seat")
+    committee_members: Names = []
     quorum: int = Field(description="How many validators must sign an outcome")
     min_updates: int = Field(description="Fewest leaves that a round may be sealed with")
     removed: list[int] = Field(description="Validators that a challenge removed until the next epoch")
+    removed_members: Names = []
     transcript: Hash = Field(description="The transcript after the epoch was opened")
     change: Change | None = Field(description="Null for epoch 0")
     finalized: bool = Field(description="The block that opened it is final")
@@ -190,6 +194,7 @@ class Dispute(Schema):
     round: int = Field(description="The round that the fault belongs to")
     fault: FaultName
     nodes: list[int] = Field(description="Registry indices of the culprits")
+    members: Names = []
     proof: Hash = Field(description="What the transcript binds of the proof")
     contested: bool = Field(description="The certificate of the round fell with it")
     aborted: bool = Field(description="Too few members were left, and the round ended")
@@ -376,7 +381,9 @@ class FitProgress(Schema):
     steps: int = Field(description="So many are done after this sum")
     planned: int
     rejected: list[int] = Field(description="Left out of this fit by the test; a statistical finding")
+    rejected_members: Names = []
     opposed: list[int] = Field(description="They failed the test, and stay since a sum needs them")
+    opposed_members: Names = []
     is_whitened: bool = Field(False, description="Whether the fit opens a sketch of its correlated columns")
 
 
@@ -384,6 +391,7 @@ class ProvenFault(Schema):
     """A fault that the member's signature in the round's evidence proves."""
 
     node: int
+    member: Name = None
     fault: FaultKind
 
 
@@ -393,8 +401,11 @@ class Sum(Schema):
     round: int
     batch: int
     roster: list[int] = Field(description="The members whose updates are in it, each proved to be bounded")
+    roster_members: Names = []
     holders: list[int] = Field(description="The committee, which held the shares")
+    holders_members: Names = []
     signers: list[int] = Field(description="The holders that signed the roster")
+    signers_members: Names = []
     cases: int | None = Field(description="As declared; null under differential privacy, or with a plan")
     numbers: int = Field(description="How many numbers an update has")
     of_units: bool = Field(description="It standardised the columns, and fitted no model")
@@ -767,6 +778,7 @@ class Statement(Schema):
 
 class StatementAnswer(Schema):
     node: int
+    member: Name = None
     statement: Statement | None = Field(description="Null while the ledger binds none")
     meta: Meta
 

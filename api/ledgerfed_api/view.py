@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import lru_cache
+from typing import Any
 
 from sqlalchemy import Connection
 
@@ -40,6 +41,8 @@ from ledgerfed_api.problems import IndexingError
 from ledgerfed_api.schemas import Meta
 from ledgerfed_api.settings import Settings
 
+Named = Callable[[int], str | None]
+
 
 @dataclass(frozen=True, slots=True)
 class View:
@@ -60,6 +63,11 @@ class View:
     def name(self, node: int) -> str | None:
         """Return what people call a member, None where nobody has told it here."""
         return self.names[node] if node < len(self.names) else None
+
+    def named(self, part: Mapping[str, Any], *lists: str) -> dict[str, Any]:
+        """Return part of an answer with the `member` of its `node`, and KEY_members of its `lists`."""
+        names = {f"{key}_members": [*map(self.name, part[key])] for key in lists}
+        return {**part, **names, **({"member": self.name(part["node"])} if "node" in part else {})}
 
     @property
     def config(self) -> FederationConfig | None:

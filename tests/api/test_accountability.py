@@ -273,3 +273,12 @@ def test_a_void_certificate_names_its_evidence_once_the_manifest_is_here(serve) 
     chain.publish(manifest, evidence)
     (void,) = served.get("/rounds/1").json()["round"]["fallen"]
     assert _bytes(void["evidence"]) == evidence.hash()
+
+
+def test_epochs_and_disputes_name_their_members(changed, fallen, monkeypatch) -> None:
+    monkeypatch.setattr("ledgerfed_api.view.read_names", lambda _: tuple("abcde"))
+    entries = changed.get("/epochs").json()["proposal"]["change"]["entries"]
+    assert [entry["member"] for entry in entries] == ["b", "c", "e"]
+    epoch = fallen.get("/epochs/head").json()["epoch"]
+    assert epoch["committee_members"] == ["abcde"[node] for node in epoch["committee"]]
+    assert epoch["removed_members"] == fallen.get("/disputes").json()["items"][0]["members"] == ["b"]

@@ -330,3 +330,12 @@ def test_reasons_come_one_by_one(clinic) -> None:
     for risk in risks:
         assert "; ".join(risk["reason_list"]) == risk["reasons"]
         assert all(re.fullmatch(r"[^;]+ \(\+\d+\.\d\d\)|no data", one) for one in risk["reason_list"])
+
+
+def test_figures_of_members_have_their_names(new_clinic, monkeypatch):
+    monkeypatch.setattr("ledgerfed_api.view.read_names", lambda _: tuple("abcde"))
+    clinic = new_clinic()
+    gains = clinic.public("/rounds/2/validation").json()["validation"]["members"]
+    assert [one["member"] for one in gains] == [*"abcd"]
+    cases = clinic.public("/rounds/2/coefficients").json()["members"]
+    assert [one["member"] for one in cases][:4] == [*"abcd"]

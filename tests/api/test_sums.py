@@ -147,3 +147,12 @@ def test_a_member_gets_risks_once_a_sum_has_fitted_a_model(serve, clinics):
     assert "There is no list" in early.words("/risks")
     assert early.client.get("/v1/risks").status_code == 404
     assert "The first global model comes with the next sum" in early.words("/model")
+
+
+def test_sums_name_their_members(clinics, monkeypatch):
+    monkeypatch.setattr("ledgerfed_api.view.read_names", lambda _: tuple("abcde"))
+    sums = {one["round"]: one for one in clinics.get("/sums").json()["items"]}
+    assert (sums[3]["roster_members"], sums[3]["signers_members"]) == ([*"abcd"], [*"abc"])
+    faults = [fault for one in sums.values() for fault in one["faults"]]
+    assert faults
+    assert all(fault["member"] == "abcde"[fault["node"]] for fault in faults)

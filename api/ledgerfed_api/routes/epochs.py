@@ -32,7 +32,7 @@ def list_epochs(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Res
         page = cut_list(view, desk.cursors, asked, epochs, lambda epoch: (-epoch.number,))
         document = EpochList(
             items=[present.epoch(view, epoch) for epoch in page.items],
-            proposal=present.proposal(view.state),
+            proposal=present.proposal(view.state, view.name),
             next_cursor=page.next_cursor,
             next=page.next,
             meta=view.meta(),

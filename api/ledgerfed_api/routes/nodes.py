@@ -106,7 +106,9 @@ def get_statement(desk: DeskOf, federation: FederationId, node: NodeId) -> Respo
             number, said = found
             signature = to_hex(said.signature)
             statement = Statement(round=number, answers=Answers(**said.answers), signature=signature)
-        return reply_live(StatementAnswer(node=index, statement=statement, meta=view.meta()))
+        return reply_live(
+            StatementAnswer(node=index, member=view.name(index), statement=statement, meta=view.meta())
+        )
 
 
 def _latest_reputations(view: View) -> dict[int, ReputationRecord]:

@@ -38,6 +38,7 @@ from ledgerfed_api.risk_schemas import (
     WithheldTerm,
 )
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
+from ledgerfed_api.view import View
 
 router = APIRouter(prefix="/v1/federations/{federation}", tags=["risk"])
 LevelQuery = Annotated[float, Query(ge=1, lt=100, description="Of the confidence intervals, in percent")]
@@ -68,7 +69,7 @@ def list_coefficients(
                 next=page.next,
                 withheld=[_withheld(t) for t in terms if isnan(t.std_error)],
                 notes=notes_on(done),
-                members=[MemberCases(**row) for row in member_rows(done)],
+                members=[MemberCases(**view.named(row)) for row in member_rows(done)],
                 notice=f"{NOISY} {NO_DEVICE}" if is_noisy(view) else NO_DEVICE,
                 meta=view.meta(found),
             )
@@ -93,7 +94,7 @@ def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) ->
             return ValidationAnswer(
                 round=found.number,
                 base_model=to_hex(found.base_model),
-                validation=None if said is None else Validation(**asdict(said)),
+                validation=None if said is None else _validation(view, asdict(said)),
                 notice=f"{UNREPORTED if view.is_hidden else SELF_REPORTED} {NO_DEVICE}",
                 meta=view.meta(found),
             )
@@ -158,3 +159,7 @@ def _withheld(term: Term) -> WithheldTerm:
         per=None if term.withheld else term.per,
         odds_ratio=None if term.withheld else term.odds_ratio,
     )
+
+
+def _validation(view: View, said: dict[str, Any]) -> Validation:
+    return Validation(**said | {"members": [*map(view.named, said["members"])]})

@@ -6,6 +6,7 @@ from fastapi import APIRouter
 from fastapi.responses import Response
 
 from ledgerfed_api.paging import PageAsked, cut
+from ledgerfed_api.present import hidden_sum
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.risk_figures import certified_rounds
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
@@ -29,7 +30,7 @@ def list_sums(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Respo
         figures = sum_figures(view, page.items).document()
         return reply_live(
             SumList(
-                items=figures["sums"][::-1],
+                items=[hidden_sum(view, one) for one in figures["sums"][::-1]],
                 given_up=figures["given_up"],
                 differential_privacy=figures["differential_privacy"],
                 notes=figures["notes"],

@@ -156,9 +156,9 @@ class NodeEndpoint:
                 if message.sender == FOUNDER and self._note is None and self._is_partner:
                     self._fetch_terms()
             except (InvalidValueError, WaitTimeoutError) as error:
-                self._tell.once(
-                    "warning", f"the join endpoint of member {message.sender} is not known: {error}"
-                )
+                who = self._peers[message.sender].name if message.sender < len(members) else ""
+                who = who or f"member {message.sender}"
+                self._tell.once("warning", f"the join endpoint of {who} is not known: {error}")
         if notices != self._notices:
             self._notices = notices
             write_notices(self._home, notices)
