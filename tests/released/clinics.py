@@ -9,6 +9,7 @@ import signal
 import subprocess
 import tarfile
 import time
+import tomllib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -65,11 +66,24 @@ def released(commit, place):
     )
     with tarfile.open(fileobj=io.BytesIO(taken.stdout)) as archive:
         archive.extractall(place, filter="data")
+    _register(place)
     program = Program(place)
     where = (PROGRAM[0], "-P", "-c", "import ledgerfed; print(ledgerfed.__file__)")
     found = subprocess.check_output(where, text=True, env=os.environ | program.environment)
     assert Path(found.strip()).is_relative_to(place), f"{found} is not the code of {commit}"
     return program
+
+
+def _register(place):
+    """Give an unpacked release its own entry points, which hide those of the installed ledgerfed."""
+    project = tomllib.loads((place / "pyproject.toml").read_text("utf-8"))["project"]
+    (info := place / "ledgerfed-0.1.0.dist-info").mkdir()
+    (info / "METADATA").write_text("Metadata-Version: 2.1\nName: ledgerfed\nVersion: 0.1.0\n")
+    groups = (
+        f"[{group}]\n" + "".join(f"{name} = {value}\n" for name, value in points.items())
+        for group, points in project.get("entry-points", {}).items()
+    )
+    (info / "entry_points.txt").write_text("".join(groups))
 
 
 def founder_port():
