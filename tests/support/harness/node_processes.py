@@ -219,7 +219,8 @@ def write_tables(directory: Path, names: Sequence[str], days: int = 120) -> None
     whole["time"] = whole["time"].dt.strftime("%Y-%m-%d")
     for name in names:
         rows = whole[whole["unique_id"] == name].head(days)[["time", "riders"]]
-        rows.to_csv(directory / f"{name}.csv", index=False)
+        rows.to_csv(draft := directory / f"{name}.draft", index=False)
+        draft.replace(directory / f"{name}.csv")  # a running node must not read half a table
 
 
 @contextmanager
