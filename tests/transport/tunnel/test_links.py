@@ -10,6 +10,7 @@ from support.harness.ports import reserved_port
 from support.harness.waiting import PATIENCE, until
 from support.transport.narrow_line import narrow_line
 from support.transport.one_port import member
+from support.transport.silent_line import SilentLine
 
 from ledgerfed.transport import wire
 from ledgerfed.transport.front import FrontSettings, opened_front
@@ -71,3 +72,23 @@ def test_a_neighbour_that_takes_nothing_loses_its_link(link, caplog):
     link.sender.put(bytes(8_000_000), b"")
     until(lambda: not link.sender.neighbours())
     assert "takes no data" in caplog.text
+
+
+@pytest.mark.slow
+def test_a_link_through_a_proxy_that_goes_silent_is_given_up_and_made_anew():
+    port, heard = reserved_port(), []
+    with ExitStack() as stack:
+        settings = FrontSettings(bind=f"127.0.0.1:{port}", host="north.example")
+        stack.enter_context(opened_front(member(0).key, settings, ""))
+        far = stack.enter_context(closing(Wire(ROOT, 0, lambda one: heard.append(one.payload.to_bytes()))))
+        far.follow(own := plan(0, [1]))
+        line, sender = stack.enter_context(SilentLine(port)), stack.enter_context(closing(Wire(ROOT, 1)))
+        sender.follow(plan(1, [0], [f"wss://127.0.0.1:{line.port}"]))
+        until(lambda: sender.put(b"before", b"") or b"before" in heard, pause=0.1)
+        line.go_silent()
+        until(lambda: not sender.neighbours() and not far.neighbours())
+        until(lambda: f"127.0.0.1:{line.port}" in sender.failures())
+        line.come_back()
+        until(lambda: far.follow(own) or sender.put(b"after", b"") or b"after" in heard, pause=0.5)
+        assert line.calls > 2
+        assert not sender.failures()
