@@ -179,6 +179,7 @@ def _resources() -> str:
     rows = (f"| `{path}` | {found['get']['summary']} |\n" for path, found in described["paths"].items())
     about = (
         "All are read with GET; `POST /v1/risks` also takes cases, and stores nothing. "
+        "With `POST /studies/{name}`, a member's own browser answers a proposal. "
         "A running node and `ledgerfed serve` describe them with examples at `/docs`, "
         "and for programs at `/openapi.json`."
     )

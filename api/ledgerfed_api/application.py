@@ -21,6 +21,7 @@ from ledgerfed_api.memory import Memory
 from ledgerfed_api.openapi import TAGS, describe
 from ledgerfed_api.own_risks import OwnRisks
 from ledgerfed_api.routes import (
+    answers,
     epochs,
     federations,
     history,
@@ -125,6 +126,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         operation,
         metrics,
         pages,
+        answers,
     ):
         app.include_router(routes.router)
     describe(app)

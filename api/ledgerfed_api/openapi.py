@@ -107,7 +107,8 @@ def _describe_problems(operation: dict[str, Any], path: str) -> None:
     if any(parameter["name"] == "cursor" for parameter in operation.get("parameters", ())):
         wanted = wanted | _PAGED
     if "requestBody" in operation:
-        wanted = wanted | {"409": "Query and body disagree", "413": "The request is too large"}
+        disagreeing = {"409": "Query and body disagree"} if path.startswith(_OWN) else {}
+        wanted = wanted | disagreeing | {"413": "The request is too large"}
     if path.startswith(_OWN) or operation["tags"] == ["dashboard"]:
         wanted = wanted | {"404": _PROBLEMS["404"]} | _EVERYWHERE
     if not is_open(path):

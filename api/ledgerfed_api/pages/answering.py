@@ -19,7 +19,7 @@ from fastapi import Request
 from fastapi.responses import JSONResponse, Response
 from pydantic import Field
 
-from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed_api.access import is_at_home
 from ledgerfed_api.accounts import TABLES
 from ledgerfed_api.pages.rendering import HEADERS
@@ -43,14 +43,18 @@ def may_answer(request: Request) -> bool:
     return is_offered and is_at_home(request) and "authorization" not in request.headers
 
 
-def answered(request: Request, name: str, reply: Reply) -> Response:
-    """Return the lines that say what was done, or why nothing was; NotFoundError: it is not the member."""
+def require_member(request: Request) -> None:
+    """Raise NotFoundError unless the page's own script asks for the member."""
     if not may_answer(request) or "origin" not in request.headers:
         raise NotFoundError(
             "only the member answers, on its node's own page or with `ledgerfed study approve`"
         )
+
+
+def answered(request: Request, name: str, reply: Reply) -> Response:
+    """Return the lines that say what was done for the member; InvalidValueError says why nothing was."""
     answer: Answerer = request.app.state.answer
     try:
         return JSONResponse({"lines": answer(name, reply.does, reply.table, reply.reason)}, headers=HEADERS)
     except LedgerFedError as error:
-        return JSONResponse({"lines": [f"Nothing was signed: {error}"]}, 422, HEADERS)
+        raise InvalidValueError(f"Nothing was signed: {error}") from error

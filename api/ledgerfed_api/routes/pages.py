@@ -15,7 +15,6 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
-from ledgerfed_api.pages.answering import Reply, answered
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.forecast_schemas import PARAMETERS, ForecastModels, Forecasts
 from ledgerfed_api.pages.reference import resources
@@ -73,12 +72,6 @@ def show_study(request: Request, desk: DeskOf, name: StudyName) -> Response:
     If this site is in the study, all other pages and resources are below this path.
     """
     return study_page(request, desk, name.removesuffix("/")) if name else keyed_studies_page(request, desk)
-
-
-@router.post("/studies/{name}", include_in_schema=False)
-def answer_study(request: Request, name: StudyName, reply: Reply) -> Response:
-    """Sign the member's answer to a proposal; only its own browser can, and only on its node's page."""
-    return answered(request, name, reply)
 
 
 @router.get("/history", summary="Page: verdicts, reputation and error over time", **_PAGE)

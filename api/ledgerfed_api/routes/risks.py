@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
-from typing import Annotated, Any, Final, cast
+from typing import Annotated, Final, cast
 
 from fastapi import APIRouter, Body, Depends, Query, Request
-from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import Response
-from fastapi.routing import APIRoute
 from pydantic import BaseModel
-from starlette.types import Message
 
 from ledgerfed.errors import ConflictError
 from ledgerfed_api.access import require_reader
+from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.own_risks import LEVEL, OwnRisks
 from ledgerfed_api.paging import PageAsked, cut_in_order
 from ledgerfed_api.plug_ins import refuse_plug_in_at
-from ledgerfed_api.problems import TooLargeError
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.risk_schemas import MOST_BYTES, RankedRisk, RiskAnswer, RiskList, RiskRequest
 from ledgerfed_api.routes.parameters import DeskOf, RoundQuery
@@ -31,31 +27,13 @@ EXAMPLE: Final = {
 }
 
 
-class _Private(APIRoute):
-    """A route that refuses a stranger before it reads a body, and reads at most MOST_BYTES."""
+def _require_own_risks(request: Request) -> None:
+    require_reader(request, request.app.state.desk.settings.workspace, "risks")
+    refuse_plug_in_at(request.app.state.desk)
 
-    def get_route_handler(self) -> Callable[[Request], Coroutine[Any, Any, Response]]:
-        handle = super().get_route_handler()
 
-        async def guarded(request: Request) -> Response:
-            await run_in_threadpool(
-                require_reader, request, request.app.state.desk.settings.workspace, "risks"
-            )
-            await run_in_threadpool(refuse_plug_in_at, request.app.state.desk)
-            body = bytearray()
-            async for part in request.stream():
-                body += part
-                if len(body) > MOST_BYTES:
-                    raise TooLargeError(
-                        f"a request has at most {MOST_BYTES} bytes; send fewer cases at a time"
-                    )
-
-            async def receive() -> Message:
-                return {"type": "http.request", "body": bytes(body)}
-
-            return await handle(Request(request.scope, receive))
-
-        return guarded
+class _Private(GuardedRoute):
+    most_bytes, remedy, admit = MOST_BYTES, "send fewer cases at a time", _require_own_risks
 
 
 def _own(request: Request) -> OwnRisks:

@@ -113,7 +113,7 @@ def test_a_guest_approves_in_its_browser_and_another_approver_starts_for_a_propo
         ):
             assert browser.post("/studies/guest", json=reply, headers=headers).status_code in (401, 404)
         missing = browser.post("/studies/guest", json=reply | {"table": "none.csv"}, headers={"Origin": site})
-        assert "Nothing was signed" in missing.json()["lines"][0]
+        assert "Nothing was signed" in missing.json()["detail"]
         assert summary_named(nodes.home("coast"), "guest").part == "asked"
         assert browser.post("/studies/guest", json=reply, headers={"Origin": site}).status_code == 200
     follow(nodes, "east", waits(nodes, "east", "guest", "start", ("south",)))
