@@ -99,7 +99,7 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
         members.nodes[3].kill()
         comes_to("quorum-missing")
         chain.process.send_signal(signal.SIGSTOP)
-        comes_to("quorum-missing", "chain-away")
+        comes_to("chain-away")  # one cause at a time
         chain.end(signal.SIGKILL)
         members.nodes[1].end()
         assert kinds(members.home(1), "concerns") == {"node-stopped", "change-waits"}
