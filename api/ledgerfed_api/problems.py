@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import logging
+import re
 import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -22,6 +23,7 @@ from ledgerfed.errors import InvalidValueError, LedgerFedError
 
 MEDIA_TYPE = "application/problem+json"
 _log = logging.getLogger(__name__)
+_POSTED = re.compile(r"/v1/risks$|(?<!/v1)/studies/[^/]+$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +190,7 @@ def _answer(request: Request, error: Exception) -> Response:
             return problem(request, "invalid-request", "the request is malformed", _fields(error.errors()))
         case HTTPException(status_code=HTTPStatus.METHOD_NOT_ALLOWED):
             refusal = problem(request, "method-not-allowed", f"{request.method} is not allowed here")
-            refusal.headers["Allow"] = "GET, POST" if request.url.path.endswith("/v1/risks") else "GET"
+            refusal.headers["Allow"] = "GET, POST" if _POSTED.search(request.url.path) else "GET"
             return refusal
         case HTTPException():
             return problem(request, "not-found", f"there is nothing at {request.url.path}")

@@ -43,3 +43,8 @@ def test_nothing_of_a_strangers_request_is_read(app):
     with TestClient(app, "http://localhost", headers=OWN) as stranger:
         assert stranger.post("/studies/one", content=body()).status_code == 404
     assert not read
+
+
+@pytest.mark.parametrize(("path", "allowed"), [("/studies/one", "GET, POST"), ("/v1/studies/one", "GET")])
+def test_another_method_is_told_the_allowed_ones(served, path, allowed):
+    assert served.client.put(path).headers["Allow"] == allowed
