@@ -16,7 +16,7 @@ pytestmark = pytest.mark.integration
 
 CONFTEST = """
 import pytest
-from support import process_guard
+from support.harness import process_guard
 from support.harness.processes import started
 
 process_guard.GRACE_SECONDS = 0
