@@ -130,7 +130,7 @@ def test_a_simulation_in_memory_takes_more_sites_than_a_ledger_is_founded_with(t
     table = pd.concat([trial(60, "ABCDEF"), small])[PLAIN.columns]
     assert len(lf.simulate_risk(table, **ROLES).members) == 206
     with pytest.raises(
-        InvalidValueError, match="names 206 members, and a federation is founded with 2 to 200"
+        InvalidValueError, match=r"names 206 members, .* at most 200; leave out the workspace"
     ):
         lf.simulate_risk(table, **ROLES, workspace=tmp_path)
 
