@@ -57,7 +57,7 @@ def federation(view: View) -> schemas.Federation:
         task=_task(view),
         task_version=None if view.plug_in is None else view.plug_in.version,
         privacy=None if view.config is None else SECURE_SUM if view.is_hidden else OPEN,
-        genesis=None if start is None else _genesis(start),
+        genesis=None if start is None else _genesis(view, start),
         epoch=None if start is None else epochs.epoch(view, state.epoch),
         proposal=epochs.proposal(state, view.name),
         owner=epochs.owner(state).owner,
@@ -396,7 +396,7 @@ def _opening(evidence: RoundEvidence, node: int) -> schemas.Opening | None:
     )
 
 
-def _genesis(start: Genesis) -> schemas.Genesis:
+def _genesis(view: View, start: Genesis) -> schemas.Genesis:
     return schemas.Genesis(
         config_hash=to_hex(start.config_hash),
         registry_hash=to_hex(start.registry_hash),
@@ -404,6 +404,7 @@ def _genesis(start: Genesis) -> schemas.Genesis:
         reputation_root=to_hex(start.reputations),
         transcript=to_hex(start.transcript),
         committee=list(start.committee),
+        committee_members=[*map(view.name, start.committee)],
         quorum=quorum_among(len(start.committee)),
         depth=start.depth,
         min_updates=start.min_updates,

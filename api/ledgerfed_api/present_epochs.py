@@ -79,6 +79,7 @@ def _change(found: protocol.Change, known: int, name: Named) -> schemas.Change:
         encoded=to_hex(found.to_bytes()),
         config_hash=to_hex(found.config_hash),
         committee=list(found.committee),
+        committee_members=[*map(name, found.committee)],
         min_updates=found.min_updates,
         entries=[
             schemas.Entry(

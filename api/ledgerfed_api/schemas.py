@@ -94,6 +94,7 @@ class Genesis(Schema):
     reputation_root: Hash
     transcript: Hash
     committee: list[int] = Field(description="Registry indices of the validators of epoch 0, by seat")
+    committee_members: Names = []
     quorum: int = Field(description="How many validators must sign an outcome in epoch 0")
     depth: int = Field(description="Depth of the Merkle trees; no epoch changes it")
     min_updates: int = Field(description="Fewest leaves that a round may be sealed with in epoch 0")
@@ -118,6 +119,7 @@ class Change(Schema):
     encoded: str = Field(pattern="^0x[0-9a-f]+$", description="As in the EpochProposed event")
     config_hash: Hash
     committee: list[int]
+    committee_members: Names = []
     min_updates: int
     entries: list[Entry]
 

@@ -277,8 +277,10 @@ def test_a_void_certificate_names_its_evidence_once_the_manifest_is_here(serve) 
 
 def test_epochs_and_disputes_name_their_members(changed, fallen, monkeypatch) -> None:
     monkeypatch.setattr("ledgerfed_api.view.read_names", lambda _: tuple("abcde"))
-    entries = changed.get("/epochs").json()["proposal"]["change"]["entries"]
-    assert [entry["member"] for entry in entries] == ["b", "c", "e"]
+    change = changed.get("/epochs").json()["proposal"]["change"]
+    assert [entry["member"] for entry in change["entries"]] == ["b", "c", "e"]
+    for part in (change, changed.get("").json()["federation"]["genesis"]):
+        assert part["committee_members"] == ["abcde"[node] for node in part["committee"]] != []
     epoch = fallen.get("/epochs/head").json()["epoch"]
     assert epoch["committee_members"] == ["abcde"[node] for node in epoch["committee"]]
     assert epoch["removed_members"] == fallen.get("/disputes").json()["items"][0]["members"] == ["b"]

@@ -299,6 +299,7 @@ def test_nodes_halt_without_a_member_that_has_not_agreed(nodes):
     assert "without hill the plan halts for good" in done("remove hill --halt --dir north")
     halted = concern("east", "The plan is halted: hill left without having agreed to a restart.")
     assert status("east")["concerns"] == [halted]
+    hear(nodes["east"], "no update", "the plan is halted: hill left")
 
     nodes["east"].kill()
     (kept := Path("east/totals/model.bin")).unlink()

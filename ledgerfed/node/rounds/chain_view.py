@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.words import NUMBERED, Names
 
 
 @dataclass(slots=True, eq=False)
@@ -13,7 +14,7 @@ class ChainView:
     """What the member `index` knows of the ledger; only `NodeContext.follow` changes it.
 
     `head` is the newest block read. `obstacle` says why the configuration of the epoch in force cannot be
-    followed, empty if it can; `config` is the last one that can.
+    followed, empty if it can; `config` is the last one that can. `name` calls a member in messages.
     """
 
     index: int
@@ -21,6 +22,7 @@ class ChainView:
     view: FederationState
     head: int = 0
     obstacle: str = ""
+    name: Names = NUMBERED
 
     @property
     def is_validator(self) -> bool:

@@ -27,9 +27,11 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.replay import FederationState
+from ledgerfed.protocol.replay.words import NUMBERED
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Certify
 from ledgerfed.released import keep_released
+from ledgerfed.transport.node_transport import NodeTransport
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -89,7 +91,7 @@ class NodeContext:
         self.work: Work = ports.work or (
             AtOnce() if ports.ledger.mines_on_demand else Threads(lambda: transport.wake(index))
         )
-        self.chain = chain = ChainView(index, config, unread)
+        self.chain = chain = ChainView(index, config, unread, name=self._name)
         self.inbox = inbox = Inbox(chain)
         self.timing = Timing(chain, inbox)
         self.signing = Signing(chain, ports.journal, transport, ports.signer)
@@ -121,6 +123,11 @@ class NodeContext:
             if has_new_rules and self.inbox.notebook.config is not self.chain.config:  # they came late
                 self.inbox.notebook = Notebook(self.chain.config, view)
         self.consenting.look()
+
+    def _name(self, member: int) -> str:
+        transport = self.ports.transport
+        peers = transport.peers if isinstance(transport, NodeTransport) else ()
+        return (peers[member].name if member < len(peers) else "") or NUMBERED(member)
 
     def _follow_rules(self, view: FederationState) -> bool:
         """Adopt the configuration of the view's epoch; return whether that was possible."""

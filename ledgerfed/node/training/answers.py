@@ -31,6 +31,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import is_within
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.replay.words import NUMBERED, Names
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, Ask, Progress, Quantity
 
 COMPLETE: Final = Awaited("the plan is complete, and asks for no further sum")
@@ -117,7 +118,7 @@ def why_unasked(start: SumStart) -> str | None:
     if standing(config, model).asks:
         return None
     if leavers := blocking_leavers(config, model):
-        return halted_by(leavers)
+        return halted_by(leavers, start.name)
     return COMPLETE
 
 
@@ -126,9 +127,9 @@ def is_complete(config: FederationConfig, model: GlobalModel) -> bool:
     return not standing(config, model).asks and not blocking_leavers(config, model)
 
 
-def halted_by(leavers: Sequence[int]) -> str:
+def halted_by(leavers: Sequence[int], name: Names = NUMBERED) -> str:
     """Return why a plan cannot go on without the members at these registry indices, and the remedy."""
-    who = ", ".join(f"member {index}" for index in leavers)
+    who = ", ".join(map(name, leavers))
     return (
         f"the plan is halted: {who} left without having agreed to a restart, and the same sums without it "
         "would show its figures; keep the results so far, or found a new federation"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from ledgerfed.consensus.scheme import sum_rules
@@ -12,6 +12,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Block, Nearness, is_within
+from ledgerfed.protocol.replay.words import NUMBERED, Names
 
 Earlier = Callable[[], Sequence[tuple[BatchStart, tuple[int, ...], int]]]
 """Returns each certified sum, oldest first: what it began with, its total, and the number of its members."""
@@ -22,6 +23,7 @@ class SumStart:
     """What member `index` knows when a batch begins; `blocks` bound its update.
 
     `tested` are its own values in the last sum, if it is asked to prove something of them.
+    `name` calls a member in messages.
     """
 
     before: BatchStart
@@ -30,6 +32,7 @@ class SumStart:
     spent: Spent
     earlier: Earlier = tuple
     tested: tuple[int, ...] | None = None
+    name: Names = field(default=NUMBERED, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)

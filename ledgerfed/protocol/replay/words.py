@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.events import LedgerEvent, arguments_of
@@ -18,6 +18,10 @@ Names = Callable[[int], str]
 def namer(names: Sequence[str]) -> Names:
     """Return a function from index to name; members without a name are called `member 3`."""
     return lambda member: names[member] if member < len(names) else f"member {member}"
+
+
+NUMBERED: Final = namer(())
+"""Calls members where no names are known."""
 
 
 def told(

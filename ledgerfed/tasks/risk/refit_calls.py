@@ -54,6 +54,7 @@ class RefitCalls:
             if opened_at in rounds or len(rounds) < MOST_ROUNDS:
                 self._followed[member] = {opened_at: now} | rounds
                 return True
-            said = f"member {member} has asked for {MOST_ROUNDS} rounds within a day; its next refit waits"
+            who = self._chain.name(member)
+            said = f"{who} has asked for {MOST_ROUNDS} rounds within a day; its next refit waits"
             self._node.reporter.note("refit", said, opened_at)
         return False

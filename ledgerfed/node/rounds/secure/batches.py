@@ -70,6 +70,7 @@ class Batches:
             index=self._chain.index,
             spent=spent,
             earlier=self._earlier,
+            name=self._chain.name,
         )
 
     def are_over(self) -> bool:

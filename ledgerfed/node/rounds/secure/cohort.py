@@ -73,7 +73,7 @@ class Cohort:
             return None
         view = self._chain.view
         if missed := self._missed():
-            return halted_by(missed)
+            return halted_by(missed, self._chain.name)
         if self._chain.config.roster[self._chain.index].allows_restart and not rows.allows_restart:
             return NOT_AGREED
         kept = self._signing.recalled(ROWS, b"", _ONCE)
