@@ -81,7 +81,11 @@ def test_all_plants_are_in_the_model_and_both_verifiers_replay_it(top):
     assert [verdict.admitted for verdict in member.manifests()[-1].verdicts] == [True] * 4
     assert rounds.converged.iloc[-1] or top.name.startswith("open")
     assert rounds.converged.iloc[-1] != any("has not converged" in note for note in member.notes)
-    assert member.basis.limit > 4
+    # hidden scales follow from the members' secrets, and may reach this plant without a wider limit
+    assert member.basis.limit > 4 or top.name.startswith("secure-sum")
+    heat = next(column for column in member.basis.columns if column.feature == "t0.last")
+    distance = abs(pumps("east", 12, 0)[1].t0.median() - float(heat.centre)) / float(heat.scale)
+    assert distance < member.basis.limit
     assert not member.cohort().left_out
     assert top.name.startswith("open") or "sketch" in {*rounds["sum"]}
     assert called("audit", "export", "-o", str(top / "bundle.zip"), "--dir", str(top / "east")).code == 0
