@@ -130,13 +130,13 @@ def test_a_ciphertext_counts_neither_for_another_sender_nor_in_another_study(con
 @pytest.mark.parametrize("where", ["study", "consortium"])
 @pytest.mark.threat("E4")
 def test_a_removed_member_reads_nothing_that_is_sent_afterwards(consortium, where) -> None:
-    first, second, leaver = consortium.study(1, 2, 0)
+    first, second, leaver = consortium.study(1, 2, 3)  # without 0, which routes, the links would end
     first.publish("leaves", 0, b"before")
     assert heard(leaver, 1) == heard(second, 1)
     if where == "study":
         first.set_members([*first.peers[:2], Peer(VACANT)])
     else:
-        consortium.nodes[1].set_members([Peer(VACANT), *consortium.town.peers[1:]])
+        consortium.nodes[1].set_members([*consortium.town.peers[:3], Peer(VACANT)])
     try:
         first.publish("leaves", 0, b"after")
         assert [message.data for message in heard(second, 1)] == [b"after"]
