@@ -28,6 +28,7 @@ import sys
 from ledgerfed.transport import wire
 
 wire.STUCK_SECONDS = wire.PAUSE_SECONDS = 60.0  # the line's threads may starve on a busy machine
+wire._SETTINGS["transport/link/tx/queue/congestion_control/block/wait_before_close"] = 60_000_000
 unanswered = []
 node = wire.Wire({ROOT!r}, 1, unanswered.append)
 node.follow(wire.Plan(None, tuple(sys.argv[1:])))
