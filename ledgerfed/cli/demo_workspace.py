@@ -19,6 +19,7 @@ STATISTICS, COX = "statistics", "cox"
 OWN: Final = {
     *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
     *(PICTURE, RISK, RISK_REPORT, SEED_FILE, SHOWCASE, STATISTICS, COX, "shares"),
+    *("page.port", "readers.json"),  # of its dashboard
     *(EARLIER, "names.json"),  # of earlier versions
 }
 """What a demonstration leaves in its workspace, besides the files of the database."""

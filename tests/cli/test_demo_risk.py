@@ -81,6 +81,7 @@ def test_starting_over_spares_a_file_that_was_put_into_the_risk_workspace(
         ended = called(*RISK, str(copy), *fresh)
         assert (ended.code, "thesis.txt" in ended.err) == (2, True)
     (copy / "risk" / "thesis.txt").unlink()
+    assert called("key", "reader", "auditor", "--dir", str(copy)).code == 0
     discard(copy)
     assert not copy.exists()
 
