@@ -3,12 +3,11 @@
 import json
 import re
 from dataclasses import replace
-from itertools import product
 
 import numpy as np
 import pandas as pd
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 import ledgerfed as lf
@@ -92,8 +91,12 @@ def require_open_to_doubt(shown, rule):
         sizes = {n for n in sizes if all(n >= sum(possible(rule, c)[0] for c in cells) for cells in columns)}
         for cells in columns:
             ranges = [possible(rule, cell) for cell in cells]
+            if sum(map(max, ranges)) < min(sizes):  # a large cell is redacted too, and any one may be it
+                assert cells.count(None) > 1
+                ranges = [range(max(sizes) + 1) if cell is None else possible(rule, cell) for cell in cells]
             for at in (at for at, cell in enumerate(cells) if cell is None):
-                others = {*map(sum, product(*ranges[:at], *ranges[at + 1 :]))}
+                rests = [*ranges[:at], *ranges[at + 1 :]]
+                others = range(sum(map(min, rests)), sum(map(max, rests)) + 1)
                 left = {n - rest for n in sizes for rest in others if n >= rest}
                 assert len(left) > 1 or left == {0}
                 assert min(left) < rule.min_cell - 1 or rule.min_cell == 1
@@ -102,6 +105,7 @@ def require_open_to_doubt(shown, rule):
 @pytest.mark.ci
 @pytest.mark.threat("T6")
 @given(seed=st.integers(0, 2**32), limits=RULES)
+@example(seed=2560, limits=(7, 5))  # 6 ages of 128 are missing, so the other 122 are redacted too
 def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subtraction(seed, limits):
     rule = Rule(*limits)
     study = replace(study_of(sparse(seed), min_cell=rule.min_cell, round_to=rule.round_to), is_released=True)
