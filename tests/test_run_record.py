@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from support.harness.processes import finished
 
-pytestmark = [pytest.mark.integration, pytest.mark.ci]
+pytestmark = [pytest.mark.integration, pytest.mark.slow]
 TESTS = """
 import os, pathlib, pytest
 
