@@ -92,6 +92,7 @@ def test_every_route_answers_for_a_network_or_says_why_not(lab):
             body = EXAMPLE if method == "post" else None
             answer = lab.home.request(method, asked + QUERIES.get(end, "") * ("proofs" in path), json=body)
             reason = "no models" if path == "/v1/forecasts/models" else NOT_HERE.get(end)
+            reason = "only the member answers" if (method, path) == ("post", "/studies/{name}") else reason
             is_there = reason is None or path == "/risks"  # that page says why it has no list
             assert answer.status_code == (200 if is_there else 404), (asked, answer.text)
             assert reason is None or reason in answer.text, (asked, answer.text)
