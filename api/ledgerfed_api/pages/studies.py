@@ -15,7 +15,8 @@ from fastapi.responses import Response
 
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
-from ledgerfed.node.runtime.studies.disclosing import disclosure_of, may_load
+from ledgerfed.node.runtime.studies.brief import brief_of
+from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.overview import Part
 from ledgerfed.node.runtime.studies.wording import proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
@@ -79,7 +80,7 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         "card": card,
         "signed": study_events(study.record, studies.names_by_address()),
         "disclosure": study_disclosure(study.record),
-        "brief": disclosure_of(record).brief() if record and record.start is None else {},
+        "brief": brief_of(record, at_home=is_at_home(request)) if record and record.start is None else {},
         "settings": proposed_in_words(record, loads=may_load(record, None))
         if record and is_at_home(request)
         else {},

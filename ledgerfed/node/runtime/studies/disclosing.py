@@ -120,8 +120,11 @@ class StudyDisclosure:
         )
         return tuple(section for section in found if section.lines)
 
-    def brief(self) -> dict[str, str]:
-        """Return the five answers on which a site can decide, by question; the `sections` have all."""
+    def brief(self, exposed: Sequence[str] = ()) -> dict[str, str]:
+        """Return the five answers on which a site can decide, by question; the `sections` have all.
+
+        Each states the worst case. `exposed` are sentences on what the differences from earlier studies show.
+        """
         sizes = " to ".join(str(count) for count in sorted({size.members for size in self.sizes}))
         if not self.is_complete:
             leaves = sees = "not known; assume that the study's members read all that its code sends"
@@ -141,7 +144,7 @@ class StudyDisclosure:
             "What is read": "; ".join(map(str, self.reads)),
             "What is computed": "; ".join(self.results) or f"a model of the task {self.task}",
             "What leaves this site": leaves,
-            "Who can see this site's own figures": sees,
+            "Who can see this site's own figures": _sentences(*exposed, sees),
             "What is at risk": f"{risk}. This site can leave at any time, but what it has sent stays",
         }
 
@@ -152,6 +155,10 @@ class StudyDisclosure:
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
         return asdict(self)
+
+
+def _sentences(first: str, *others: str) -> str:
+    return ". ".join([first, *(one[0].upper() + one[1:] for one in others if one)])
 
 
 def disclosure_of(record: StudyRecord, named: str | None = None, least: int | None = None) -> StudyDisclosure:
