@@ -3560,6 +3560,7 @@ def kind_of_rounds(config):
         need("task" in config and "predecessor" not in config, "a plan has a task, and no predecessor")
         need("noise" not in config.get("privacy", {}), "the totals of a plan have no noise")
         need("round_to" not in config["basis"] or config["rules"] >= 8, "a plan with round_to needs rules 8")
+        need(config["basis"].get("rules", 0) <= config["rules"], "a plan needs the rules that it names")
         return "plans"
     if "privacy" in config:
         due = "newton" if config["basis"].get("task") == "risk" else "information"
@@ -3692,9 +3693,9 @@ def verify(path, genesis="", block="", code="", transcript=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 8, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 9, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
-    need(rules in (*FIRST_RULES[task], 7, 8), f"rules {rules} do not decide {task}")
+    need(rules in (*FIRST_RULES[task], 7, 8, 9), f"rules {rules} do not decide {task}")
     plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):

@@ -25,6 +25,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import rows
 from ledgerfed.protocol.document import Document, Record, Sparse
 from ledgerfed.protocol.fit_methods import COMMON, FIXED, NONROBUST, RANDOM, Methods
+from ledgerfed.protocol.versions import RULES, RULES_9
 
 MILLION: Final = 1_000_000
 LARGEST: Final = 10**36
@@ -58,6 +59,7 @@ _PLAIN: Final = Methods()
 _TIMES: Final = ("edges", "times")
 
 Millionths = Annotated[int, -LARGEST, LARGEST]
+_Rules = Annotated[int, RULES_9.version, RULES.version]
 
 
 @dataclass(frozen=True, slots=True)
@@ -327,7 +329,7 @@ class AnalysisPlan(Sparse, Document):
     What is released has no count below `min_cell`, and counts that are multiples of `round_to`. A model needs
     `rows_per_column` complete rows for each term, and moments of sites' figures need `min_sites` members.
     `id_col`, `visit_col` and `visit` say how a patient's rows become one; an empty `id_col` keeps them all. A
-    plan of rules 7 lacks `round_to`, and `has_flags`.
+    plan of rules 7 lacks `round_to`, and `has_flags`. From rules 9 on, a plan names its `rules`.
     """
 
     CONSTANTS: ClassVar = {"plan": "statistics"}
@@ -343,6 +345,7 @@ class AnalysisPlan(Sparse, Document):
     id_col: str | None = None
     visit_col: str | None = None
     visit: str | None = None
+    rules: _Rules | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)

@@ -340,6 +340,8 @@ class FederationConfig(Document):
             )
         if isinstance(plan := self.plan, FixedPlan):
             plan.require_countable(max(stake.size for stake in self.roster))
+        elif plan is not None and self.least_rules < (plan.rules or 0):
+            raise InvalidValueError(f"a configuration with a plan of rules {plan.rules} names them too")
         if self.least_rules < rules_for(self.basis, self.roster):
             raise InvalidValueError(
                 f"a plan with round_to, or with more than {MAX_TERMS_7} terms or {MAX_LEVELS_7} levels, or "
@@ -599,7 +601,7 @@ class FederationConfig(Document):
             (of_risk, "Newton steps", RULES_4),
             (named.get("predecessor") is not None, "a predecessor", RULES_3),
         )
-        is_chosen = named.get("rules") in (RULES_7.version, RULES_8.version)
+        is_chosen = named.get("rules") in range(RULES_7.version, RULES.version + 1)
         for _, what, rules in [need for need in needs if need[0] and not is_chosen][:1]:
             if named.get("rules") != rules.version:
                 allowed = " or ".join(map(str, sorted({rules.version, RULES_7.version})))
@@ -621,6 +623,8 @@ def plan_in(basis: bytes) -> FixedPlan | AnalysisPlan:
 def rules_for(basis: bytes, roster: Sequence[DeclaredSize] = ()) -> int:
     """Return the first version of the rules that has a plan of the scheme `sum`; raises as `plan_in`."""
     plan = plan_in(basis)
+    if isinstance(plan, AnalysisPlan) and plan.rules is not None:
+        return plan.rules
     is_released = isinstance(plan, FixedPlan) or (
         plan.has_flags
         and all(len(one.levels) <= MAX_LEVELS_7 for one in plan.variables)

@@ -60,7 +60,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 8)
+RULES: Final = Format("rules", 9)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 4)
 DIRECTORY: Final = Format("directory", 4)
@@ -132,6 +132,8 @@ RULES_8: Final = replace(
     RULES_7, version=8, fits_unlike_columns=True, fits_unlike_sites=True, needs_harm=True
 )
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
+RULES_9: Final = replace(RULES_8, version=9)
+"""They also allow statistics plans that name them (`AnalysisPlan.rules`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,5 +177,5 @@ def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
     """Return the rules that decide a round under this configuration on this contract."""
     if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
         return RULES_1
-    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8
+    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9
     return {rules.version: rules for rules in later}[config.least_rules]

@@ -12,6 +12,7 @@ from ledgerfed.membership.founder_file import Lines, declared_lines, setting_lin
 from ledgerfed.membership.modality_tables import spelled, toml_key
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.options import Controls
 from ledgerfed.tasks.statistics.planning import make_plan
 
@@ -90,11 +91,12 @@ class WrittenPlan(Controls):
                     raise InvalidValueError(f"{key} holds for the whole plan; move it above the first table")
         return written
 
-    def finished(self) -> AnalysisPlan:
+    def finished(self, rules: int | None = RULES_9.version) -> AnalysisPlan:
         """Return the plan that members get; InvalidValueError: it has a mistake."""
         if not self.analysis:
             raise InvalidValueError("the plan has no analysis yet; fill in [columns] and an [[analysis]]")
-        return make_plan(self.analysis, self.columns, **{key: getattr(self, key) for key in CONTROLS})
+        controls = {key: getattr(self, key) for key in CONTROLS}
+        return make_plan(self.analysis, self.columns, rules=rules, **controls)
 
     def lines(self) -> Lines:
         """Return the plan's lines of a new `federation.toml`; without analyses, a template."""

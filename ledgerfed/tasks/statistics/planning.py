@@ -27,6 +27,7 @@ from ledgerfed.protocol.analysis_plan import (
     Describe,
     Regression,
 )
+from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.cases import columns_of
 from ledgerfed.tasks.statistics.derived_columns import codebook_of, with_sources
 from ledgerfed.tasks.statistics.entries import written_analysis
@@ -67,11 +68,17 @@ _AGAIN: Final = "do not take part, and ask the founder to make the plan with led
 
 
 def make_plan(
-    analyses: Sequence[Mapping[str, Any]], columns: Mapping[str, Any], **chosen: Any
+    analyses: Sequence[Mapping[str, Any]],
+    columns: Mapping[str, Any],
+    *,
+    rules: int | None = RULES_9.version,
+    **chosen: Any,
 ) -> AnalysisPlan:
     """Return the plan of `[[analysis]]` tables and a codebook `[columns]`, as in docs/how-to/statistics.md.
 
-    `chosen` are `Controls`. With `round_to=None` it is the plan with flags that a study of rules 7 has.
+    `chosen` are `Controls`. With `rules=None` it is the plan that a study of rules 8 has, and with
+    `round_to=None` the plan with flags of rules 7.
+
     Raises:
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.
     """
@@ -97,6 +104,7 @@ def make_plan(
         id_col=controls.id_col,
         visit_col=controls.visit_col,
         visit=None if controls.visit is None else label(controls.visit),
+        rules=None if has_flags else rules,
     )
     require_within_limits(plan)
     _require_rounding(plan)

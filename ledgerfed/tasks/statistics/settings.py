@@ -22,7 +22,7 @@ from ledgerfed.protocol.analysis_plan import (
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.plan_words import methods_in_words, tests_in_words
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.protocol.versions import RULES_8
+from ledgerfed.protocol.versions import RULES_8, RULES_9
 
 _RULES: Final = "rules"
 _OF_ROWS: Final = ("id_col", "visit_col", "visit")
@@ -43,8 +43,9 @@ class StatisticsSettings(SumSettings):
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; by its key `rules`, a release without them knows that it must upgrade."""
-        is_later = self.plan is not None and not self.plan.has_flags
-        return SumSettings.document(self) | ({_RULES: RULES_8.version} if is_later else {})
+        if self.plan is None or self.plan.has_flags:
+            return SumSettings.document(self)
+        return SumSettings.document(self) | {_RULES: self.plan.rules or RULES_8.version}
 
     @classmethod
     def unknown_keys(cls, document: object) -> list[str]:
@@ -118,12 +119,12 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     for one in plan.variables:
         words[f"column {one.name}"] = "; ".join([*_values(one), *["skewed"] * one.skewed])
     controls = {"min_cell": plan.min_cell, "round_to": plan.round_to, "rows_per_column": plan.rows_per_column}
-    controls |= {key: getattr(plan, key) for key in sorted(plan.chosen() - {"round_to"})}
+    controls |= {key: getattr(plan, key) for key in sorted(plan.chosen() - {"round_to", _RULES})}
     return words | {key: str(value) for key, value in controls.items() if value is not None}
 
 
 def _without_rules(document: object) -> object:
-    if isinstance(document, dict) and document.get(_RULES) == RULES_8.version:
+    if isinstance(document, dict) and document.get(_RULES) in (RULES_8.version, RULES_9.version):
         return {key: value for key, value in document.items() if key != _RULES}
     return document
 

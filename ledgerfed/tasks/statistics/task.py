@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import compress
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
 from ledgerfed.audit.results.value import Results
@@ -129,7 +129,7 @@ class MultiCentreStatistics(SummingTask):
             _tell_plan(tell, settings.require_plan())
             return founder
         bound, written = read_plan(file.config.basis), founder.plan
-        if bound != (replace(written, round_to=None).finished() if bound.has_flags else settings.plan):
+        if bound != settings.plan and bound != _under_rules_of(bound, written):
             tell(
                 "note",
                 "the settings have another plan than the founding bound, which holds; a new plan needs a new "
@@ -205,6 +205,11 @@ class MultiCentreStatistics(SummingTask):
 def _settings_of(founder: Founder) -> StatisticsSettings:
     assert isinstance(founder.decisions, StatisticsSettings)
     return founder.decisions
+
+
+def _under_rules_of(bound: AnalysisPlan, written: WrittenPlan) -> AnalysisPlan:
+    flags: dict[str, Any] = {"round_to": None} if bound.has_flags else {}
+    return replace(written, **flags).finished(bound.rules)
 
 
 def _tell_plan(tell: Reporter, plan: AnalysisPlan) -> None:
