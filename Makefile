@@ -89,9 +89,9 @@ test-all: system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(A
 
 # conda-forge has no squid, so these come from the system's packages.
 system-programs:
-	@for name in squid security_file_certgen socat ip openssl; do \
+	@for name in squid security_file_certgen socat ip openssl nginx; do \
 		PATH="$$PATH:/usr/sbin:/usr/lib/squid" command -v $$name > /dev/null || { \
-		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl"; exit 1; }; done
+		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl nginx"; exit 1; }; done
 
 # Image networks against timm, with the published weights. PyTorch and torchvision take about 5 GB.
 test-timm: $(VENV)/timm/installed
@@ -243,7 +243,7 @@ $(TORCH)/installed: $(VENV)/installed-test
 	$(PYTHON) -m venv --clear --without-pip $(@D)
 	echo "import site; site.addsitedir('$$($(BIN)/python -c '$(PACKAGES)')')" \
 		> "$$($(@D)/bin/python -c '$(PACKAGES)')/locked.pth"
-	$(subst $(BIN),$(@D)/bin,$(PIP)) torch==2.13.0 safetensors==0.8.0
+	$(subst $(BIN),$(@D)/bin,$(PIP)) torch==2.13.0 safetensors==0.8.0 opacus==1.6.0
 	@touch $@
 
 $(TORCH)/installed-mlflow: $(TORCH)/installed

@@ -5,8 +5,8 @@ A worker may import this under the member's interpreter, so it needs PyTorch and
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Sized
+from contextlib import AbstractContextManager
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
@@ -21,6 +21,7 @@ from ledgerfed.tasks.network.clients.frozen import (
     tensors_of,
     untied,
 )
+from ledgerfed.tasks.network.clients.randomness import ON_NODE, drawing_from
 
 _missing: ImportError | None = None
 try:
@@ -43,8 +44,12 @@ class TorchClient:
     before `y`, and a batch may be a dict with the key `label`, `labels`, `target` or `y`. Without a `loss`,
     integer targets are classes (cross-entropy of logits; one output is the logit of class 1), and others are
     fitted by mean squared error. Each call of `fit` runs `epochs` with a new `optimizer(parameters, lr=)`,
-    Adam unless given; `distil` runs `distil_epochs`. Shuffling and dropout follow from `seed` and the round.
-    A `proximal_mu` in the config of `fit` adds FedProx's term to the loss.
+    Adam unless given; `distil` runs `distil_epochs`. A `proximal_mu` in the config of `fit` adds FedProx's
+    term to the loss.
+
+    Shuffling and dropout follow from `seed` and the round. Without a seed, a node draws a secret one for each
+    `fit`, and a simulation takes 0. An optimiser with a `noise_multiplier`, such as that of Opacus, always
+    samples rows and draws noise from a new secret.
 
     With `pin_frozen`, parameters that need no gradient do not travel, tied ones travel once, and all members
     must have the same frozen ones. By default that holds for a module of over 50 million values. `personal`
@@ -67,7 +72,7 @@ class TorchClient:
         learning_rate: float = 1e-3,
         optimizer: Callable[..., Any] | None = None,
         distil_epochs: int = 1,
-        seed: int = 0,
+        seed: int | None = None,
         pin_frozen: bool | None = None,
         personal: str | type | Iterable[str | type] = (),
     ) -> None:
@@ -197,7 +202,9 @@ class TorchClient:
         anchors = self._anchors() if mu else []
         optimizer = self._optimizer(trained, lr=self._learning_rate)
         self.module.train()
-        with self._seeded(number, self._calls):
+        is_noisy = bool(getattr(optimizer, "noise_multiplier", 0))
+        is_secret = is_noisy or (self._seed is None and ON_NODE.is_set())
+        with drawing_from(None) if is_secret else self._seeded(number, self._calls):
             for _ in range(epochs):
                 total, examples = 0.0, 0
                 for outputs, y in map(self._forward, self._batches(data, shuffle=True)):
@@ -205,8 +212,10 @@ class TorchClient:
                     optimizer.zero_grad()
                     (loss + mu / 2 * sum((now - then).square().sum() for now, then in anchors)).backward()
                     optimizer.step()
-                    total, examples = total + loss.item() * len(y), examples + len(y)
-        return total / max(examples, 1), examples
+                    if len(y):  # Poisson sampling may draw no row
+                        total, examples = total + loss.item() * len(y), examples + len(y)
+        rows = getattr(data, "dataset", None) if is_noisy else None  # the sample's size is secret too
+        return total / max(examples, 1), len(rows) if isinstance(rows, Sized) else examples
 
     def _anchors(self) -> list[tuple[Any, Any]]:
         """Return each shared weight that is trained, with a copy of it."""
@@ -214,12 +223,8 @@ class TorchClient:
         shared = (tensor for name, tensor in tensors.items() if name not in self._at_home)
         return [(weight, weight.detach().clone()) for weight in shared if weight.requires_grad]
 
-    @contextmanager
-    def _seeded(self, *place: int) -> Iterator[None]:
-        """Draw from the client's seed, and leave the caller's random state on the CPU as it was."""
-        with torch.random.fork_rng(devices=[]):
-            torch.manual_seed(int(np.random.SeedSequence([self._seed, *place]).generate_state(1)[0]))
-            yield
+    def _seeded(self, *place: int) -> AbstractContextManager[None]:
+        return drawing_from([self._seed or 0, *place])
 
     def _batches(self, data: Any, *, shuffle: bool) -> Any:
         if not isinstance(data, tuple | torch.utils.data.Dataset):

@@ -39,6 +39,7 @@ class WorkerClient:
     runs in `cwd`, against which relative paths are read. What the client prints, and its tracebacks,
     are appended to `log`; without one, prints go to standard error and a traceback to a temporary file.
     With a `personal` file, each worker begins with the personal arrays that the last one had.
+    Unless it `is_simulated`, a `TorchClient` without a seed trains from a secret one.
     """
 
     def __init__(
@@ -50,6 +51,7 @@ class WorkerClient:
         *,
         cwd: Path | None = None,
         log: Path | None = None,
+        is_simulated: bool = False,
     ) -> None:
         if not timeout > 0:
             raise InvalidValueError(f"a client's time limit is a positive number of seconds, got {timeout}")
@@ -63,6 +65,7 @@ class WorkerClient:
         """The names of what `get_parameters` last returned, if the client has any."""
         self.personal: PersonalFile | None = None
         self._start = {"call": "start", "spec": spec, "options": dict(options or {}), "limit": MAX_VALUES}
+        self._start["is_simulated"] = is_simulated
         self._python, self._timeout, self._cwd, self._log = python, timeout, cwd, log
         self._tracebacks = log
         self._process: WorkerProcess | None = None

@@ -53,6 +53,7 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
     from ledgerfed.tasks.network.clients.client_loading import load_client
     from ledgerfed.tasks.network.clients.config_loading import configured
     from ledgerfed.tasks.network.clients.flower.loading import is_loaded_app, keep_flower_quiet
+    from ledgerfed.tasks.network.clients.randomness import ON_NODE
     from ledgerfed.tasks.network.clients.worker_wire import send
 
     keep_flower_quiet()
@@ -61,6 +62,8 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
         head, arrays = inbox.get()
         try:
             if head["call"] == "start":
+                if not head.get("is_simulated"):
+                    ON_NODE.set()
                 notes = list[str]()
                 loaded = load_client(head["spec"], head["options"], notes.append)
                 client = CheckedClient(loaded, head["limit"])

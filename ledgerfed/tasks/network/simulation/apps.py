@@ -51,7 +51,11 @@ class AppArguments:
             options["run_config"] = _table("run_config", self.run_config)
         python = OwnClient.named(None, self.python, None, None, None, None).resolved(Path.cwd()).python
         return WorkerClient(
-            os.path.expanduser(spec), Path(python) if python else None, timeout or TIMEOUT, options
+            os.path.expanduser(spec),
+            Path(python) if python else None,
+            timeout or TIMEOUT,
+            options,
+            is_simulated=True,
         )
 
     def node_configs(self) -> list[dict[str, Any]]:

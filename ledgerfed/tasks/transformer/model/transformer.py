@@ -36,7 +36,7 @@ class PatchTransformer(nn.Module):  # type: ignore[misc]  # PyTorch is an extra,
         super().__init__()
         self.architecture = shape = Architecture(tuple(branches), outputs, **sizes)
         with torch.random.fork_rng(devices=()):
-            torch.manual_seed(seed)
+            torch.default_generator.manual_seed(seed)  # a GPU's generator may draw a member's privacy noise
             self.branches = nn.ModuleList(_Patches(branch, shape.width) for branch in shape.branches)
             self.summary = nn.Parameter(_SMALL * torch.randn(1, 1, shape.width))
             self.layers = nn.ModuleList(_Layer(shape.width, shape.heads) for _ in range(shape.layers))
