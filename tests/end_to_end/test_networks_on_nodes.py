@@ -103,6 +103,7 @@ def verified(home: str) -> None:
     assert "VERIFIED: " in done("audit verify bundle.zip")
 
 
+@pytest.mark.ci
 def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Nodes, monkeypatch) -> None:
     done(f"init {tiny(0)} --top-k 0.5")
     west = f"{tiny(3, 'HangsOnRequest')} --time-limit 5"

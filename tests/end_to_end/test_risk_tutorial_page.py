@@ -54,7 +54,7 @@ def auroc_of(risks: pd.DataFrame) -> float:
 
 
 @pytest.mark.integration
-@pytest.mark.slow
+@pytest.mark.ci
 def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offline(clinics: Path) -> None:
     done = on_nodes(clinics, commands_of(PAGE))
     risks = {clinic: new_patients(clinics, clinic) for clinic in HOMES}

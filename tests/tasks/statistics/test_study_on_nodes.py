@@ -18,7 +18,7 @@ from support.harness.waiting import until
 
 import ledgerfed as lf
 
-pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1500)]
+pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.timeout(1500)]
 FOUNDERS, SECONDS = ("north", "south", "east", "west"), 600
 PLAN = """\
 [columns]
