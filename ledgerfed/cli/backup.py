@@ -32,6 +32,11 @@ LATER_STUDIES: Final = (
     "study that you have approved since (`ledgerfed study approve NAME TABLE`); it then goes on as a "
     "restored one. Repeat any `withdraw`, `study leave` or `study close` since the backup before you start"
 )
+PERSONAL_DATA: Final = (
+    "treat it as patient data: a backup holds the patients' rows of every statistics study that this site "
+    "has approved, and ids or their hashes for other tasks. Withdrawing a patient or erasing a study does "
+    "not change it"
+)
 PassphraseFile = Annotated[
     Path | None,
     typer.Option(help=f"A file with the passphrase; default: {VARIABLE}, else it is asked for."),
@@ -50,7 +55,8 @@ def backup(
 ) -> None:
     """Back up a node's key and journal, under a passphrase.
 
-    The node may run meanwhile. Whoever opens the file can sign as this member.
+    The node may run meanwhile. Whoever opens the file can sign as this member, and read the patients' rows of
+    its statistics studies.
 
     Example: ledgerfed backup north.backup
     """
@@ -68,8 +74,10 @@ def backup(
     names = write_backup(output, directory, address, file, passphrase)
     if passphrase is None and not no_passphrase:
         say(f"warning: {output} is not encrypted, as there is no terminal to ask for a passphrase; {WAYS}")
+    held = [*kinds(names)]
     lines = [
-        f"wrote {output}, {output.stat().st_size:,} bytes: {', '.join(kinds(names))}",
+        f"wrote {output}, {output.stat().st_size:,} bytes: {', '.join(held)}",
+        PERSONAL_DATA,
         "whoever reads this file can sign as this member; keep it where only you can"
         if passphrase is None
         else "it is encrypted; keep the passphrase apart from it, as nothing else opens it",
@@ -77,7 +85,7 @@ def backup(
         *_about_sums(directory),
     ]
     document = {"file": str(output), "address": address, "files": names, "encrypted": passphrase is not None}
-    emit(document, as_json=as_json, lines=lines)
+    emit(document | {"holds": held, "notice": PERSONAL_DATA}, as_json=as_json, lines=lines)
 
 
 def restore(

@@ -184,12 +184,21 @@ def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
         CHAIN: "the chain",
     }
     yield from (kind for name, kind in words.items() if name in names)
-    if studies := {name.split("/")[1] for name in names if name.startswith(f"{STUDIES}/")}:
+    studies: dict[str, list[str]] = {}
+    for top, *below in (name.split("/") for name in names):
+        if top == STUDIES and below:
+            studies.setdefault(below[0], []).append("/".join(below[1:]))
+    if studies:
         yield f"the {'study' if len(studies) == 1 else 'studies'} {' and '.join(sorted(studies))}"
     if any(PurePosixPath(name).name == MOVED_ROUNDS for name in names):
         yield "the record of moved rounds (not their bundles)"
     tasks = map(task_named, BUILT_IN) if home is None else tasks_of(home, [home / DECISIONS]).tasks
     yield from dict.fromkeys(kind for task in tasks for kind in task.describe_files(names))
+    held: dict[str, list[str]] = {}
+    for study, own in sorted(studies.items()):
+        for kind in dict.fromkeys(kind for task in BUILT_IN for kind in task_named(task).describe_files(own)):
+            held.setdefault(kind, []).append(study)
+    yield from (f"{kind} ({', '.join(among)})" for kind, among in held.items())
 
 
 @contextmanager
