@@ -299,7 +299,12 @@ def _indexing(
         found.watch.failed(error)
         say(f"serving what is known so far: {error}")
     else:
-        found = Indexing(store, file, ChainSource(home, file, url, fixed=bool(rpc) and not waits), final)
+        source = (
+            ChainSource.of_node(home, file, url)
+            if rpc and waits
+            else ChainSource(home, file, url, fixed=bool(rpc))
+        )
+        found = Indexing(store, file, source, final)
         if not waits:
             found.connect()
     return found

@@ -50,7 +50,7 @@ from ledgerfed.transport.links import DYNAMIC, Links
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.peer import TLS, Peer, Signs, twin_at
 from ledgerfed.transport.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
-from ledgerfed.transport.tunnel.address import is_one_port
+from ledgerfed.transport.tunnel.address import is_one_port, place_of
 from ledgerfed.transport.tunnel.services import open_pins
 from ledgerfed.transport.tunnelled_links import tunnels_of
 from ledgerfed.transport.wire import Plan, Wire
@@ -173,7 +173,9 @@ class ZenohTransport(NodeTransport):
 
     def link_failures(self) -> dict[str, str]:
         """Return why links through one ports have failed for a while, by the HOST:PORT that is dialled."""
-        return self._wire.failures()
+        own = self._peers.peers[self._index].url  # a former address is dialled only to find a copy there
+        former = place_of(own) if own and is_one_port(own) else None
+        return {place: why for place, why in self._wire.failures().items() if place != former}
 
     def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
         """Return those of the `members` that are next to `own` in this node's topology."""

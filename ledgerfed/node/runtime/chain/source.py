@@ -24,6 +24,14 @@ class ChainSource:
         """Whether it is an embedded chain, which loses its last blocks when it is moved or restored."""
         return read_place(self._directory) is not None or (self._directory / OWN_CHAIN).exists()
 
+    @classmethod
+    def of_node(cls, directory: Path, file: FederationFile, url: str) -> ChainSource:
+        """Return the chain of a node that was started with `url`; an embedded one may have moved since."""
+        source = cls(directory, file, url)
+        if source.movable and source._remembered:
+            source.url = source._remembered
+        return source
+
     def of_study(self, file: FederationFile) -> ChainSource:
         """Return the same chain as the source of another contract."""
         other = ChainSource(self._directory, file, self.url, fixed=self._fixed)
