@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.node.runtime.health.concerns import (
+    CERTIFICATE_EXPIRES,
     CHAIN_AWAY,
     DISK_FULL,
     LINK_FAILS,
@@ -21,7 +22,7 @@ from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.store.reading import read_round
 from ledgerfed_api.view import Desk, View
 
-OF_THE_NODE: Final = (DISK_FULL, NODE_STOPPED, CHAIN_AWAY, LINK_FAILS, POLICY_DAMAGED)
+OF_THE_NODE: Final = (DISK_FULL, NODE_STOPPED, CHAIN_AWAY, CERTIFICATE_EXPIRES, LINK_FAILS, POLICY_DAMAGED)
 """The kinds of concern that bear on every study of a node, and tell nothing of any."""
 OF_STUDIES: Final = (STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS)
 """The kinds that a server tells study by study, so that each reader learns only of its own."""

@@ -62,10 +62,15 @@ groups:
         annotations:
           summary: The index does not keep up with the chain. Give it a faster endpoint.
       - alert: MembersSilent
-        expr: ledgerfed_members_silent > 0
-        for: 1h
+        expr: ledgerfed_members_unheard == 1
+        for: 5m
         annotations:
-          summary: The node here does not hear all members. `ledgerfed peers` names them.
+          summary: The node here does not hear all members. `ledgerfed status` names them.
+      - alert: CertificateExpires
+        expr: ledgerfed_certificate_expires == 1
+        for: 1m
+        annotations:
+          summary: The certificate of this node's port expires within 14 days, has expired, or cannot be used. See `ledgerfed status`.
       - alert: MemberSitsOut  # a private directory tells the names only to a reader key
         expr: ledgerfed_member_sits_out == 1 or on (instance) ledgerfed_members_sit_out == 1
         for: 1h

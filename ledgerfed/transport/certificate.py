@@ -9,6 +9,7 @@ import logging
 import os
 import ssl
 from contextlib import suppress
+from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
 
@@ -36,6 +37,18 @@ class Certificate:
             except ConfigurationError as error:
                 _log.warning("%s; the port shows the earlier one meanwhile", error)
         return self._context
+
+    def expiry(self) -> int:
+        """Return the Unix time at which the first of the file's certificates expires; raises as the class."""
+        from cryptography.x509 import load_pem_x509_certificates
+
+        try:
+            chain = load_pem_x509_certificates(Path(self._path).read_bytes())
+        except (OSError, ValueError) as error:
+            raise ConfigurationError(
+                f"the dates in {self._path} cannot be read; write its certificates anew with `openssl x509`"
+            ) from error
+        return int(min(one.not_valid_after_utc for one in chain).timestamp())
 
     def _stamped(self) -> list[tuple[int, int, int]]:
         stamps = []

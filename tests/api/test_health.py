@@ -110,7 +110,7 @@ def test_a_missing_quorum_fails_health_and_a_change_that_waits_is_listed(serve) 
         return answer.status_code, {check["name"]: check["detail"] for check in answer.json()["checks"][2:]}
 
     status, checks = health(3)
-    assert (status, list(checks)) == (200, ["change-waits"])
+    assert (status, list(checks)) == (200, ["members-unheard", "change-waits"])
     status, checks = health(2, 3)
     assert (status, "member 2, member 3" in checks["quorum-missing"]) == (503, True)
     assert served.client.get("/readyz").status_code == 200

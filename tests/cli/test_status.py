@@ -82,7 +82,8 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
                 return {check["name"] for check in checks if not check["ok"]}
 
             until(lambda: failing() == {*concerns}, pause=0.5)
-            until(lambda: kinds(members.home(1), "concerns") - {"change-waits"} == {*concerns}, pause=0.5)
+            listed = {*concerns} or {"members-unheard"}  # the founder's node never runs
+            until(lambda: kinds(members.home(1), "concerns") - {"change-waits"} == listed, pause=0.5)
 
         comes_to("chain-away")
         chain.process.send_signal(signal.SIGCONT)

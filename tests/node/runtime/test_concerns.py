@@ -27,7 +27,7 @@ def said(node: NodeSight | None, chain: ChainSight | None = None, motions: tuple
     return {one.kind: f"{one.what} {one.remedy}" for one in concerns(node, chain, None, motions, NAME, 100.0)}
 
 
-def test_members_that_can_be_spared_are_no_concern() -> None:
+def test_members_that_can_be_spared_hold_no_round_up() -> None:
     assert said(None) == said(replace(NODE, away=frozenset({3, 4}))) == {}
 
 

@@ -45,8 +45,10 @@ from ledgerfed.node.runtime.studies.overview import (
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.store.names import read_names
+from ledgerfed.store.port_note import read_port_note
 from ledgerfed.store.study_folders import is_study, study_folders
 from ledgerfed.transport import peers_note
+from ledgerfed.transport.certificate import Certificate
 
 NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
@@ -55,6 +57,9 @@ NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadabl
 STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
 LINK_FAILS, STUDY_UNSTARTED = "link-fails", "study-unstarted"
 POLICY_DAMAGED: Final = "policy-damaged"
+CERTIFICATE_EXPIRES, MEMBERS_UNHEARD = "certificate-expires", "members-unheard"
+RENEWAL_SECONDS: Final = 14 * 86_400
+"""So long before its end a certificate is a concern."""
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
 STARTING_SECONDS: Final = 20
@@ -65,8 +70,10 @@ TITLES: Final = {
     DISK_FULL: "The disk of this directory is full.",
     NODE_STOPPED: "This member's node does not run.",
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
+    CERTIFICATE_EXPIRES: "The certificate of this node's port expires soon, has expired, or cannot be used.",
     LINK_FAILS: "This member's node cannot link to another node or a relay.",
     QUORUM_MISSING: "Too few members are heard to certify a round.",
+    MEMBERS_UNHEARD: "This member's node does not hear all members.",
     RULES_MISSING: "This member's node cannot follow the rules in force.",
     TERMS_CHANGED: "New terms disclose more than this member has accepted.",
     POLICY_DAMAGED: "This site's policy cannot be read.",
@@ -97,7 +104,14 @@ _FAILURES: Final = {
 }
 _OF_ROUNDS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT, NODE_SITS_OUT)
 """These do not concern a consortium without a root study, which has no rounds."""
-_OF_OTHERS: Final = (QUORUM_MISSING, TOO_FEW_UPDATES, MEMBERS_SIT_OUT, STUDY_HELD_UP, STUDY_UNSTARTED)
+_OF_OTHERS: Final = (
+    QUORUM_MISSING,
+    MEMBERS_UNHEARD,
+    TOO_FEW_UPDATES,
+    MEMBERS_SIT_OUT,
+    STUDY_HELD_UP,
+    STUDY_UNSTARTED,
+)
 """These are not told while the chain is away: its host also passes the members' messages on."""
 _ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
 
@@ -137,8 +151,10 @@ def concerns_in(
         found = _of_study(home, chain, standing, _wait_of(home), at_home=at_home)
     else:
         found = _of_contract(home, chain, standing, at_home=at_home)
+        if not any(one.kind == QUORUM_MISSING for one in found):  # which names them
+            found += tuple(_unheard(home))
         found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
-        found += tuple(_for_reader(one, at_home) for one in _of_policy(home))
+        found += tuple(_for_reader(one, at_home) for one in (*_of_policy(home), *_of_certificate(home)))
     for cause in [one for one in found if one.kind == CHAIN_AWAY]:
         found = tuple(one for one in found if not _follows_from(one, cause))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
@@ -223,6 +239,46 @@ def _of_policy(home: Path) -> Iterator[Concern]:
     except LedgerFedError as error:
         what = f"{TITLES[POLICY_DAMAGED]} No study is approved or declined, and none gets data."
         yield Concern(POLICY_DAMAGED, what, f"{error}.", stops=True)
+
+
+def _of_certificate(home: Path) -> Iterator[Concern]:
+    """Yield what keeps others from dialling the port, now or soon. Open links stay, so it stops nothing."""
+    try:
+        port = read_port_note(home)
+        if not port.certificate:
+            return
+        expiry = Certificate(port.certificate, port.certificate_key).expiry()
+    except LedgerFedError as error:
+        yield Concern(CERTIFICATE_EXPIRES, "The certificate of this node's port cannot be used.", f"{error}.")
+        return
+    if (left := expiry - time.time()) > RENEWAL_SECONDS:
+        return
+    when = f"expires in {span(left)}" if left > 0 else f"expired {span(-left)} ago"
+    yield Concern(
+        CERTIFICATE_EXPIRES,
+        f"The certificate of this node's port {when}, at {_clock(expiry)}. From then on nobody can dial it.",
+        f"Renew {port.certificate}, with its intermediates and key; the node needs no restart.",
+    )
+
+
+def _unheard(home: Path) -> Iterator[Concern]:
+    """Yield whom the node does not hear. A consortium has no quorum of rounds, and stops if that is all."""
+    node = read_sight(home)
+    if node is None or not node.runs or node.standing is None:
+        return
+    if node.standing.is_complete and not study_folders(home):  # the partners' nodes end by themselves
+        return
+    others, name = {*node.standing.members} - {node.note.get("index")}, namer(read_names(home))
+    if silent := node.away & others:
+        who = "no other member" if silent == others else "only some members"
+        yield Concern(
+            MEMBERS_UNHEARD,
+            f"This node hears {who}. Not heard: {listed(silent, name)}.",
+            "Ask whether their nodes run, and what `ledgerfed status` says there; `ledgerfed peers` shows "
+            "the links to them.",
+            stops=silent == others and is_bare(home),
+            members=tuple(map(name, sorted(silent))),
+        )
 
 
 def _worst_of(study: StudySummary) -> Concern | None:
