@@ -20,7 +20,7 @@ def answer_on_page(directory: Path, name: str, does: str, table: str, reason: st
     if not table:
         raise ConfigurationError("name your table, by its path on the node's machine")
     if does == "check":
-        site = study.show(table).site
-        return [*notes, *(site.lines() if site else ())]
+        view = study.show(table)
+        return [*(line for part in (view.table, view.site) if part for line in part.lines()), *notes]
     summary = study.approve(table)
     return [*notes, summary.detail]

@@ -98,7 +98,10 @@ def study_list(
 def study_show(
     name: Name,
     data: Annotated[
-        str, typer.Option(help="Your table, to find its patients in your other studies.", show_default=False)
+        str,
+        typer.Option(
+            help="Your table, to check it and find its patients in other studies.", show_default=False
+        ),
     ] = "",
     series: options.SeriesColumn = None,
     query: Annotated[str | None, flag(ColumnKeywords, "query")] = None,
@@ -164,7 +167,8 @@ def study_approve(
     if not (table or data or is_member or brought.keeps_rows) and brought.source.place:
         say(f"your table is {without_secrets(brought.source.place)}, as you have named it before")
     if not yes:
-        for line in study_view(directory, name, tell, brought=brought, task=brought.task).lines():
+        view = study_view(directory, name, tell, brought=brought, task=brought.task, checks_table=False)
+        for line in view.lines():
             say(line)
         _confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
     approve_study(directory, name, brought, tell)

@@ -29,10 +29,12 @@ class Disclosure:
     """`terms` returns the scheme's fields of `MemberTerms`, and `when_open` sentences on an open update.
 
     `cases` is what `min_cases` counts under secure sums. `holds` returns what leaves a member in any privacy
-    mode, and `cohort` the least number of patients, rows or series that the rules put behind it.
+    mode, and `cohort` the least number of patients, rows or series that the rules put behind it. `at_worst`
+    returns the most that its readers can learn without noise.
     """
 
     terms: Callable[[FederationConfig], Mapping[str, int]]
+    at_worst: Callable[[FederationConfig], str] = lambda _: "members can work out single patients"
     when_open: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
     cases: str = "rows"
     holds: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
@@ -174,14 +176,41 @@ def _least_in_cell(config: FederationConfig) -> int:
     return max(1, plan.min_cell) if isinstance(plan, AnalysisPlan) and config.privacy is not None else 1
 
 
-_OF_SERIES: Final = Disclosure(terms=_least_series, holds=_of_series, cohort=lambda config: config.min_series)
+def _worst_of_series(config: FederationConfig) -> str:
+    if config.min_series > 1:
+        return "a dishonest member may work out values of single series"
+    part = "" if config.privacy is None else "some of "
+    return f"members can read {part}the newest values of a site that has one series"
+
+
+def _worst_of_cases(config: FederationConfig) -> str:
+    if config.privacy is None:
+        return "a member that has a patient's record can read that patient's outcome"
+    return "a member that sends false sums can read single patients"
+
+
+def _worst_of_vectors(config: FederationConfig) -> str:
+    if read_network_basis(config.basis).public is not None:
+        return "members can tell whether an example was trained on"
+    return "members can reconstruct training examples"
+
+
+_OF_SERIES: Final = Disclosure(
+    terms=_least_series, at_worst=_worst_of_series, holds=_of_series, cohort=lambda config: config.min_series
+)
 DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
     Exchange.INFORMATION: _OF_SERIES,
     Exchange.PREDICTIONS: _OF_SERIES,
     Exchange.NEWTON: Disclosure(
-        terms=_least_events, cases="patients or machines", holds=_of_cases, cohort=_least_patients
+        terms=_least_events,
+        at_worst=_worst_of_cases,
+        cases="patients or machines",
+        holds=_of_cases,
+        cohort=_least_patients,
     ),
-    Exchange.VECTOR: Disclosure(terms=_gossip, when_open=_about_vectors, holds=_of_vectors),
+    Exchange.VECTOR: Disclosure(
+        terms=_gossip, at_worst=_worst_of_vectors, when_open=_about_vectors, holds=_of_vectors
+    ),
     Exchange.SUM: Disclosure(
         terms=_least_cells, when_open=_about_answers, holds=_of_answers, cohort=_least_in_cell
     ),

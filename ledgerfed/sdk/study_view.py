@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -13,9 +13,11 @@ from ledgerfed.membership.settings_words import differences, in_words
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.studies.answering import Contribution
+from ledgerfed.node.runtime.studies.brief import exposures_in_words
 from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
 from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
+from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table
 from ledgerfed.node.runtime.studies.wording import proposed_in_words, root_settings, settings_in_words
 
 
@@ -24,7 +26,8 @@ class StudyView:
     """A study's `summary`, its `settings` by subject, and their `differences` from its predecessor's.
 
     `disclosure` says what would leave the site, and `site` how the study stands to the site's policy and its
-    other studies. A root study has neither.
+    other studies. `brief` has the worst case in five answers, by question. A root study has none of these.
+    `table` says whether the table that was named fits the study.
     """
 
     summary: StudySummary
@@ -32,6 +35,8 @@ class StudyView:
     differences: tuple[str, ...] = ()
     disclosure: StudyDisclosure | None = None
     site: SiteView | None = None
+    brief: Mapping[str, str] = field(default_factory=dict)
+    table: TableCheck | None = None
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -40,6 +45,8 @@ class StudyView:
             "differences": [*self.differences],
             "disclosure": None if self.disclosure is None else self.disclosure.document(),
             "site": None if self.site is None else self.site.document(),
+            "brief": [{"question": question, "answer": answer} for question, answer in self.brief.items()],
+            "table": None if self.table is None else self.table.document(),
         }
 
     def lines(self) -> Iterator[str]:
@@ -55,11 +62,10 @@ class StudyView:
             yield "`ledgerfed terms` says what this site discloses in it"
         if study.contract is not None:
             yield f"Contract: {study.contract}"
-        brief = {} if self.disclosure is None else self.disclosure.brief()
-        yield from section("In brief", (f"{question}: {answer}" for question, answer in brief.items()))
+        yield from section("In brief", (f"{question}: {answer}" for question, answer in self.brief.items()))
         yield from section("Answers", map(_reply, study.answers))
         yield from settings_lines(self.settings, study.predecessor, self.differences)
-        for part in (self.disclosure, self.site):
+        for part in (self.disclosure, self.site, self.table):
             yield from () if part is None else part.lines()
 
     def __str__(self) -> str:
@@ -73,10 +79,12 @@ def study_view(
     *,
     brought: Contribution | None = None,
     task: str | None = None,
+    checks_table: bool = True,
 ) -> StudyView:
     """Return a study as this site sees it, with the files that it has `brought` or approved.
 
-    `task` names a plug-in that may be loaded.
+    `task` names a plug-in that may be loaded. An approval checks the table itself, and needs no
+    `checks_table`.
     Raises:
         LedgerFedError: there is no such study, its folder is damaged, or what is brought cannot be read.
     """
@@ -88,12 +96,15 @@ def study_view(
     least = (brought.least if brought else None) or (summary.own.fewest if summary.own else None)
     settings = proposed_in_words(record, loads=loads)
     changes = () if predecessor is None else differences_from(book, predecessor, settings, loads=loads)
+    disclosure = disclosure_of(record, task, least)
     return StudyView(
         summary=summary,
         settings=settings,
         differences=changes,
-        disclosure=disclosure_of(record, task, least),
+        disclosure=disclosure,
         site=site_view(book.home, name, brought, tell),
+        brief=disclosure.brief(exposures_in_words(record)),
+        table=check_table(record, brought, tell) if brought and checks_table else None,
     )
 
 

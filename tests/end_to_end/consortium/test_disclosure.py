@@ -49,6 +49,9 @@ def test_statistics_name_their_columns_and_what_holds_with_all_and_with_the_fewe
     assert "each site's size" in said
     assert "a least cell size protects against no member" in said
     assert "can steer a fit and read single patients" in said
+    *_, sees, risk = found.brief().values()
+    assert sees.startswith("any member can work out some of them from the sums, and the one other member")
+    assert risk.startswith("members can work out single patients")
     keys = [one.key for one in found.readers]
     assert keys == ["members", "colluders", "auditors", "public", "consortium", "relays", "chain"]
     assert [one.members for one in disclosure_of(started(sites, "table", table)).sizes] == [2]
@@ -71,6 +74,13 @@ def test_a_risk_model_is_told_by_its_privacy_mode(sites, table, keywords, privac
     assert [read.columns for read in found.reads] == [("dead", "age", "pulse")]
     assert said in words(found)
     assert unsaid not in words(found)
+    *_, sees, risk = found.brief().values()
+    who, what = {
+        "open": ("audit bundle", "that patient's outcome"),
+        "secure-sum": ("any member", "can read single patients"),
+        "epsilon": ("take away all noise", "only if enough members add their noise"),
+    }[privacy]
+    assert (who in sees, what in risk) == (True, True)
 
 
 def test_a_forecast_says_that_it_goes_on_and_that_one_series_has_no_cover(sites):
@@ -78,6 +88,7 @@ def test_a_forecast_says_that_it_goes_on_and_that_one_series_has_no_cover(sites)
     assert found.reads[0].columns[0] == "visits"
     assert "no end date" in words(found)
     assert "one series has no cover" in words(found)
+    assert "the newest values" in found.brief()["What is at risk"]
 
 
 @pytest.mark.parametrize("is_builtin", [False, True], ids=["network", "transformer"])
@@ -92,6 +103,7 @@ def test_a_network_says_that_its_updates_are_open_and_who_reads_the_data(sites, 
     assert found.reads[0].columns == (("dead", "age", "pulse") if is_builtin else ())
     assert ("this site's own client" in words(found)) != is_builtin
     assert "Training examples can be reconstructed" in words(found)
+    assert "can reconstruct training examples" in found.brief()["What is at risk"]
 
 
 def test_settings_that_give_other_rules_than_the_proposer_signed_promise_nothing(sites, table):
@@ -101,6 +113,7 @@ def test_settings_that_give_other_rules_than_the_proposer_signed_promise_nothing
         found = disclosure_of(changed(record, **fields))
         assert (found.is_complete, found.results) == (False, ())
         assert "it cannot be approved" in words(found)
+        assert found.brief()["What is at risk"].startswith("not known")
 
 
 @pytest.mark.threat("Y1")
@@ -121,4 +134,5 @@ def test_a_plug_in_is_loaded_only_once_the_member_names_it(sites, table, monkeyp
     assert not disclosure_of(changed(record, task="risk")).is_complete
     assert not loaded
     assert "ledgerfed cannot check what it reads or sends" in words(disclosure_of(record, "means"))
+    assert "the node's rights" in disclosure_of(record, "means").brief()["What is at risk"]
     assert "means" in loaded

@@ -107,6 +107,18 @@ class Contribution:
     expose: Sequence[str] = ()
     keeps_rows: bool = False
 
+    def site(self, folder: Path, tell: Reporter) -> Site:
+        """Return the files and options as a task takes them, for a study in this folder."""
+        options = {"family": self.family, "other_size": self.other_size}
+        return Site(
+            home=folder,
+            source=self.source,
+            tell=tell,
+            modalities=self.modalities,
+            client=self.client.resolved(Path.cwd()),
+            options={option: value for option, value in options.items() if value},
+        )
+
 
 def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
     """Return the addresses that an offer invites, the proposer's first, and with how few the study starts.
@@ -226,15 +238,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     settings, config = settings_of(proposal), planned_configuration(proposal)
     task, places = task_for(config), (valid_source(brought.source).place, *brought.modalities.values())
     require_table_spared(book.home, *places)
-    options = {"family": brought.family, "other_size": brought.other_size}
-    site = Site(
-        home=folder,
-        source=brought.source,
-        tell=tell,
-        modalities=brought.modalities,
-        client=brought.client.resolved(Path.cwd()),
-        options={option: value for option, value in options.items() if value},
-    )
+    site = brought.site(folder, tell)
     task.check(site, settings)
     stake = task.stake(site, settings)
     usual = startup_of(settings, "", None, brought.source, Links())

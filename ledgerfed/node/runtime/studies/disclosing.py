@@ -37,6 +37,10 @@ _STEERING: Final = (
     "faulty member protects the record, not privacy: approve only with members that you have a data-sharing "
     "agreement with"
 )
+_PLUG_IN: Final = (
+    "a plug-in's code runs with the node's rights; ledgerfed cannot check what it reads or sends"
+)
+_LEAVING: Final = "this site can leave at any time, but what it has sent stays"
 _FOR_GOOD: Final = (
     "what has been sent stays with its readers, also if this site leaves or a patient withdraws"
 )
@@ -86,6 +90,7 @@ class StudyDisclosure:
     """The fields up to `delta` are those of an `Outline`.
 
     Unless it `is_complete`, the configuration could not be derived, and the first of the `limits` says why.
+    `at_worst` is the most that others can learn of a patient.
     """
 
     task: str
@@ -100,6 +105,7 @@ class StudyDisclosure:
     readers: tuple[Reader, ...]
     sizes: tuple[Size, ...]
     limits: tuple[str, ...]
+    at_worst: str = "not known; assume that all that the study's code reads is disclosed"
 
     def sections(self) -> tuple[Section, ...]:
         """Return it all in words; a later size has only what differs from the first."""
@@ -129,23 +135,24 @@ class StudyDisclosure:
         if not self.is_complete:
             leaves = sees = "not known; assume that the study's members read all that its code sends"
         elif self.privacy == OPEN:
-            leaves, sees = "updates that are computed from its rows", f"each of the study's {sizes} members"
+            leaves = "updates that are computed from its rows"
+            sees = f"each of the study's {sizes} members, and whoever gets an audit bundle or a key from one"
         else:
             leaves = (
                 f"shares of its figures, from which the study's {sizes} members learn sums over all sites"
             )
-            sees = f"only {min(self.sizes, key=lambda size: size.colluders or 0).colluding}"
-        risk = (
-            "there is no differential privacy, so results may show that a patient took part"
-            if self.epsilon is None
-            else f"results have differential privacy with epsilon {self.epsilon}"
-        )
+            colluding = min(self.sizes, key=lambda size: size.colluders or 0).colluding
+            sees = (
+                f"any member can work out some of them from the sums, and {colluding} can read them all"
+                if self.epsilon is None
+                else f"{colluding}, who can take away all noise but this site's own"
+            )
         return {
             "What is read": "; ".join(map(str, self.reads)),
             "What is computed": "; ".join(self.results) or f"a model of the task {self.task}",
             "What leaves this site": leaves,
             "Who can see this site's own figures": _sentences(*exposed, sees),
-            "What is at risk": f"{risk}. This site can leave at any time, but what it has sent stays",
+            "What is at risk": _sentences(self.at_worst, _LEAVING),
         }
 
     def lines(self) -> list[str]:
@@ -158,7 +165,7 @@ class StudyDisclosure:
 
 
 def _sentences(first: str, *others: str) -> str:
-    return ". ".join([first, *(one[0].upper() + one[1:] for one in others if one)])
+    return ". ".join([first, *(one[0].upper() + one[1:] for one in others)])
 
 
 def disclosure_of(record: StudyRecord, named: str | None = None, least: int | None = None) -> StudyDisclosure:
@@ -227,7 +234,22 @@ def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> 
         ),
         sizes=tuple(_size(*size) for size in sizes),
         limits=(*_limits(outline), _FOR_GOOD),
+        at_worst=_sentences(*_at_worst(outline, configs[-1])),
     )
+
+
+def _at_worst(outline: Outline, config: FederationConfig) -> Iterator[str]:
+    if outline.task not in BUILT_IN:
+        yield _PLUG_IN
+    if outline.epsilon is None:
+        yield DISCLOSURES[config.exchange].at_worst(config)
+        yield "there is no differential privacy, so results may show that a patient took part"
+    else:
+        yield (
+            f"results have differential privacy with epsilon {outline.epsilon} only if enough members add "
+            "their noise, which nobody can check"
+        )
+        yield "that bound holds neither against members who collude, nor for a patient at two sites"
 
 
 def _unknown(record: StudyRecord, counts: Sequence[tuple[str, int]], why: str) -> StudyDisclosure:
@@ -313,7 +335,7 @@ def _outsiders(*, has_sizes: bool) -> Iterator[Reader]:
 
 def _limits(outline: Outline) -> Iterator[str]:
     if outline.task not in BUILT_IN:
-        yield "a plug-in's code runs with the node's rights; ledgerfed cannot check what it reads or sends"
+        yield _PLUG_IN
     if outline.epsilon is None:
         yield _NO_BOUND.format("updates" if outline.privacy == OPEN else "sums")
         yield _STEERING

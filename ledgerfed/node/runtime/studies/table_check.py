@@ -1,0 +1,58 @@
+"""Whether a site's table fits a study, by the check that an approval makes. Nothing is signed or kept.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
+from ledgerfed.node.runtime.studies.answering import Contribution
+from ledgerfed.node.runtime.studies.disclosing import may_load
+from ledgerfed.node.runtime.task import task_for
+
+
+@dataclass(frozen=True, slots=True)
+class TableCheck:
+    """The `problem` for which an approval would refuse a table, if any, and `notes` on how it is read."""
+
+    problem: str | None
+    notes: tuple[str, ...] = ()
+
+    def lines(self) -> list[str]:
+        """Return it in words."""
+        title = "Your table cannot be approved as it is:" if self.problem else "Your table can be used:"
+        return [title, *(f"  {line}" for line in (self.problem, *self.notes) if line)]
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return {"fits": self.problem is None, "problem": self.problem, "notes": [*self.notes]}
+
+
+def check_table(record: StudyRecord, brought: Contribution, tell: Reporter) -> TableCheck | None:
+    """Return how the files fit; None if the task names no columns, as where a site's own code reads them."""
+    if not may_load(record, brought.task):
+        return None
+    config, notes = planned_configuration(record.proposal), list[str]()
+    task = task_for(config)
+    if not any(read.columns for read in task.data_use(config).reads):
+        return None
+
+    def hear(event: NodeEvent) -> None:
+        if event.name == "progress":
+            tell(event.name, event.detail, **event.fields)
+        elif event.name in ("table", "note", "warning"):
+            notes.append(event.detail)
+
+    with StudyBook(record.folder).draft() as scratch:  # a task may cache features of patients
+        try:
+            task.check(brought.site(scratch, CallbackReporter(hear)), settings_of(record.proposal))
+        except LedgerFedError as error:
+            return TableCheck(str(error), tuple(notes))
+    return TableCheck(None, tuple(notes))
