@@ -184,8 +184,8 @@ class Variables:
         used = {variable.name for variable in found.values() if variable}
         notes, origin = list(self.notes), self.table.origin
         if lacking := [name for name, variable in found.items() if variable is None]:
-            renaming = "; if yours has another name, change it in the table or a risk model's column settings"
-            remedy = renaming if self.named.keys() - used else ""
+            advice = "; if yours has another name, change it in the table or a risk model's column settings"
+            remedy = advice if self.named.keys() - used else ""
             notes.append(f"{origin} lacks {listed(lacking)}, which the model takes as unknown{remedy}")
         if unused := [name for name in self.named if name not in used]:
             notes.append(
