@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,6 +13,7 @@ from ledgerfed import limits
 from ledgerfed.errors import InvalidValueError, NotFoundError, shown_url, without_secrets
 
 _REMEDY: Final = {"postgresql": "; pip install 'psycopg[binary]'"}
+_ESCAPED_COLON: Final = re.compile(r"\\(:\w*)(?![:\w])")
 
 
 def sqlite_files(url: str) -> list[Path]:
@@ -50,15 +52,18 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
     if parsed.get_backend_name() == "sqlite" and not Path(parsed.database or "").is_file():
         raise NotFoundError(f"there is no database {parsed.database}")
     schema, _, name = query.rpartition(".")
-    statement = select(text("*")).select_from(table(name, schema=schema or None)) if is_name else text(query)
+    whole_table = select(text("*")).select_from(table(name, schema=schema or None))
     try:
         engine = create_engine(parsed)
         try:
             # Without a cursor at the server, a driver loads all rows before the limit can apply.
             streamed = {"stream_results": True}
+            verbatim = streamed | {"no_parameters": True}  # neither :I21 nor %s is a placeholder
             with (
                 engine.connect() as connection,
-                connection.execute(statement, execution_options=streamed) as result,
+                connection.execute(whole_table, execution_options=streamed)
+                if is_name
+                else connection.exec_driver_sql(_unescaped(query), execution_options=verbatim) as result,
             ):
                 names, rows = list(result.keys()), result.fetchmany(limits.MOST_ROWS + 1)
         finally:
@@ -76,3 +81,8 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
         raise InvalidValueError(f"{query!r} names two columns alike, {', '.join(names)}; rename one with AS")
     columns = {column: [row[at] for row in rows] for at, column in enumerate(names)}
     return place, name if is_name else Path(parsed.database or "rows").stem, columns
+
+
+def _unescaped(query: str) -> str:
+    """Return a query without the backslashes that earlier releases needed before a colon."""
+    return _ESCAPED_COLON.sub(r"\1", query)
