@@ -1,7 +1,8 @@
 """Reads the column `ds`: dates with or without a time zone, or plain numbers such as cycles.
 
 Dates with a time zone are instants, and become UTC. Dates without one are compared as they are written. The
-two kinds are never compared with each other: an offset of an hour would let the future into a feature.
+two kinds are never compared with each other: an offset of an hour would let the future into a feature. A
+caller that needs the calendar day asks for `local` times, as the clocks of their zone show them.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?)?")
 _ZONE: Final = re.compile(r":\d\d(?:[.,]\d+)? ?(?:[ap]m)? ?(?:Z|UTC|GMT|[+-]\d\d:?(?:\d\d)?)$", re.IGNORECASE)
+_ISO_OFFSET: Final = re.compile(r"(:[\d.]+)[Z+-].*")
 _MICROSECONDS: Final = 1e6
 
 
@@ -48,12 +50,14 @@ class Times:
     notes: tuple[str, ...] = ()
 
 
-def read_clock(column: pd.Series, place: str) -> Times:
+def read_clock(column: pd.Series, place: str, *, local: bool = False) -> Times:
     """Return the times in a column; InvalidValueError, which begins with `place`: a cell is no time."""
     import pandas as pd
 
     if column.dtype.kind == "M":
-        return Times(_seconds(column), Clock.DATES, column.dt.tz is not None)
+        dates = _from_arrow(column) if isinstance(column.dtype, pd.ArrowDtype) else column
+        seconds = _seconds(dates.dt.tz_localize(None) if local else dates)
+        return Times(seconds, Clock.DATES, dates.dt.tz is not None)
     if column.dtype.kind == "m":
         raise InvalidValueError(f"{place} holds durations; give dates, or plain numbers such as hours")
     if column.dtype.kind in "iuf":
@@ -63,7 +67,8 @@ def read_clock(column: pd.Series, place: str) -> Times:
     filled = np.array([cell.lower() not in NOT_AVAILABLE for cell in cells])
     first = pd.Series(codes).drop_duplicates()
     rows = dict(zip(first.tolist(), first.index.tolist(), strict=True))
-    read = _read(cells[filled].tolist(), [f"row {rows[at] + 1}" for at in np.flatnonzero(filled)], place)
+    where = [f"row {rows[at] + 1}" for at in np.flatnonzero(filled)]
+    read = _read(cells[filled].tolist(), where, place, local=local)
     values = np.full(len(cells), np.nan)
     values[filled] = read.values
     return Times(values[codes], read.clock, read.zoned, read.notes)
@@ -102,6 +107,13 @@ def time_text(time: float, timed: Timed) -> str:
     return str(time_column(np.array([time]), timed)[0]).removesuffix(" 00:00:00")
 
 
+def _from_arrow(dates: pd.Series) -> pd.Series:
+    """Return Arrow's dates or timestamps in pandas' own type, which has all methods for times."""
+    import pyarrow as pa
+
+    return pa.array(dates).to_pandas(date_as_object=False)
+
+
 def _seconds(dates: pd.Series) -> Floats:
     naive = dates if dates.dt.tz is None else dates.dt.tz_convert(None)
     is_finer = naive.dtype == "datetime64[ns]"  # numpy's own cast takes several times as long
@@ -113,14 +125,15 @@ def _seconds(dates: pd.Series) -> Floats:
     return seconds
 
 
-def _read(cells: Sequence[str], where: Sequence[str], place: str) -> Times:
+def _read(cells: Sequence[str], where: Sequence[str], place: str, *, local: bool) -> Times:
     """Return the times of cells that differ and are not empty."""
     import pandas as pd
 
     if not cells:
         raise InvalidValueError(f"{place} is empty; fill in the times, or remove the column")
     if all(map(_ISO.fullmatch, cells)):  # pandas is faster, and keeps fractions of a second
-        dates = pd.to_datetime(pd.Series(cells), format="ISO8601", utc=True, errors="coerce")
+        texts = [_ISO_OFFSET.sub(r"\1", cell) for cell in cells] if local else cells
+        dates = pd.to_datetime(pd.Series(texts), format="ISO8601", utc=True, errors="coerce")
         if dates.notna().all():
             return Times(_seconds(dates), Clock.DATES, _is_zoned(cells, place))
     column = read_times(cells, where) or read_numbers({"": cells}, where, ",", year_first=True).get("")
@@ -134,7 +147,8 @@ def _read(cells: Sequence[str], where: Sequence[str], place: str) -> Times:
     notes = (f"{place}: {column.note}",) if column.note else ()
     if column.values.dtype.kind != "M":
         return Times(column.values, Clock.NUMBERS, None, notes)
-    return Times(_seconds(pd.Series(column.values)), Clock.DATES, _is_zoned(cells, place), notes)
+    times = column.values + column.offsets if local and column.offsets is not None else column.values
+    return Times(_seconds(pd.Series(times)), Clock.DATES, _is_zoned(cells, place), notes)
 
 
 def _is_zoned(cells: Sequence[str], place: str) -> bool:

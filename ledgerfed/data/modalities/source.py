@@ -272,7 +272,7 @@ def as_pandas(name: str, data: Any) -> pd.DataFrame:
     import pandas as pd
 
     if isinstance(data, pd.DataFrame):
-        return data
+        return _with_usual_texts(data)
     try:
         frame = nw.from_native(data, eager_only=True)
     except TypeError as error:
@@ -280,23 +280,32 @@ def as_pandas(name: str, data: Any) -> pd.DataFrame:
             f"{name!r} is a pandas, polars or pyarrow frame, or a file's path; got {type(data).__name__}"
         ) from error
     if find_spec("pyarrow"):
-        return frame.to_pandas()
+        return _with_usual_texts(frame.to_pandas())
     columns = {column.name: pd.Series(column.to_numpy()) for column in frame.iter_columns()}
     zones = {n: kind.time_zone for n, kind in frame.schema.items() if isinstance(kind, nw.Datetime)}
     zoned = {n: columns[n].dt.tz_localize("UTC").dt.tz_convert(zone) for n, zone in zones.items() if zone}
     return pd.DataFrame(columns | zoned)
 
 
+def _with_usual_texts(frame: pd.DataFrame) -> pd.DataFrame:
+    """Return a frame with Arrow's strings in pandas' own type: readers know text by the kind "O"."""
+    texts = {name: "string" for name, dtype in frame.dtypes.items() if dtype.kind == "U"}
+    return frame.astype(texts) if texts else frame
+
+
 def source_of(table: Table, folder: Path, texts: Collection[str | None], time_col: str) -> Source:
     """Return a table that was read, with the columns `texts` as they are written.
 
-    So are the dates of `time_col`: `read_table` drops time zones and fractions of a second.
+    So are the dates of `time_col`: `read_table` drops time zones and fractions of a second. Without a
+    `time_col`, so are all times with an offset.
     """
     import pandas as pd
 
     kept = {find_name(table.columns, name) for name in texts if name}
     if (time := find_name(table.columns, time_col)) and table.columns[time].kind is Kind.TIME:
         kept.add(time)
+    if not time_col:
+        kept |= {name for name, column in table.columns.items() if column.offsets is not None}
     columns = {name: _cells(c) if name in kept else _typed(c) for name, c in table.columns.items()}
     notes = table.notes_on(name for name in columns if name == time or name not in kept)
     doubts = {name: c.doubt for name, c in table.columns.items() if c.doubt and _spells_numbers(c)}

@@ -61,7 +61,7 @@ class SiteAnswers:
             model = self._model(ask, analysis, rest)
             with np.errstate(all="ignore"):  # far from any fit; what is not finite is held or refused
                 return FIT_STEPS[ask.step.removeprefix(PROPENSITY)](model, _reals(rest), ask.quantities)
-        rows, removed = passing(self._rows, analysis.subset, plan.codebook)
+        rows, removed = passing(self._rows, analysis.subset, plan)
         match analysis, ask.step:
             case _, "filters":
                 return [removed]

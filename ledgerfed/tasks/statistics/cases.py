@@ -77,7 +77,7 @@ def columns_of(fit: Regression) -> tuple[str, ...]:
 def complete_rows(plan: AnalysisPlan, fit: Regression, rows: Rows) -> tuple[Rows, int]:
     """Return the rows that are cases, and how many others have passed the filters."""
     codebook = plan.codebook
-    passed, _ = passing(rows, fit.subset, codebook)
+    passed, _ = passing(rows, fit.subset, plan)
     kept = Rows(passed.complete(columns_of(fit)))
 
     def numbers(name: str) -> Floats:
@@ -92,7 +92,7 @@ def complete_rows(plan: AnalysisPlan, fit: Regression, rows: Rows) -> tuple[Rows
 
 def cases_of(plan: AnalysisPlan, fit: Regression, rows: Rows) -> Cases:
     """Return a regression's cases among a site's rows."""
-    codebook, narrower = plan.codebook, narrowed(plan.codebook, fit.subset)
+    codebook, narrower = plan.codebook, narrowed(plan.codebook, fit.subset, plan.rules)
     kept, left_out = complete_rows(plan, fit, rows)
 
     def plain(of: Regression) -> Cases:

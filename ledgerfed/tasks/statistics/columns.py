@@ -5,6 +5,7 @@ Rules:
   stands in for its value. A level of the codebook is that level, whatever else it could mean;
 - yes and no are numbers only in an event, or in a range from 0 to 1;
 - dates become days since 1970, with a time of day as a fraction. A column of numbers holds these already;
+- a time with a zone counts as the clocks there show it, and in a plan that names no `rules` as in UTC;
 - any other cell, and a number outside the range, is an error. Nothing is clipped;
 - the notes count the rows that are missing, and those that were not read as they stand.
 """
@@ -32,6 +33,7 @@ from ledgerfed.data.tables.times import is_time
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import MILLION, Variable
+from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, no_and_yes, number_of
 from ledgerfed.tasks.statistics.variables import written_range
 
@@ -46,6 +48,11 @@ _EXAMPLES: Final = 4
 _LAST_DAY: Final = 3_000_000
 """Beyond the year 9999, in days since 1970."""
 _CORRECT: Final = "correct it, empty the cell, or"
+_LOCAL: Final = "its times have a zone, and count with their local date and hour"
+_IN_UTC: Final = (
+    "this plan of an earlier release takes its times in UTC, which can be another day; for local dates, "
+    "propose a new plan"
+)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -57,6 +64,7 @@ class SiteColumn:
     variable: Variable
     is_event: bool = False
     doubt: str | None = None
+    rules: int | None = RULES_9.version
 
 
 def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
@@ -103,7 +111,9 @@ def holds_dates(cells: pd.Series) -> bool:
     return 2 * sum(map(is_time, spelled)) > len(spelled) and 2 * len(spelled) >= min(len(texts), 2)
 
 
-def read_days(cells: pd.Series, place: str) -> tuple[pd.Series, list[str]]:
+def read_days(
+    cells: pd.Series, place: str, rules: int | None = RULES_9.version
+) -> tuple[pd.Series, list[str]]:
     """Return dates as days since 1970, NaN for none and for rare words; and notes.
 
     Raises:
@@ -126,9 +136,11 @@ def read_days(cells: pd.Series, place: str) -> tuple[pd.Series, list[str]]:
         cells, said = _emptied(pd.Series(texts[codes], cells.index), codes, [*texts], ~dated, place)
     if cells.isna().all():
         return pd.Series(nan, cells.index), said
-    times = read_clock(cells, place)
+    times = read_clock(cells, place, local=rules is not None)
     if times.clock is not Clock.DATES:
         raise InvalidValueError(f"{place} mixes ways to write a date; write all such as 2026-01-31")
+    if times.zoned:
+        said.append(f"{place}: {_IN_UTC if rules is None else _LOCAL}")
     return pd.Series(times.values / DAY, cells.index), [*said, *times.notes]
 
 
@@ -141,7 +153,7 @@ def _emptied(
 
 def _dates(column: SiteColumn) -> tuple[Floats, list[str]]:
     cells, variable = column.cells, column.variable
-    days, notes = (cells, []) if cells.dtype.kind in "iuf" else read_days(cells, column.place)
+    days, notes = (cells, []) if cells.dtype.kind in "iuf" else read_days(cells, column.place, column.rules)
     values = days.to_numpy(dtype=np.float64, na_value=nan)
     low, high = (variable.low or 0) / MILLION, (variable.high or 0) / MILLION
     if (outside := (values < low) | (values > high)).any():

@@ -7,16 +7,21 @@ from typing import Any
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import Variable
+from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.expressions import columns_in, evaluated
+from ledgerfed.tasks.statistics.precedence import unambiguous
 from ledgerfed.tasks.statistics.variables import Codebook, variable_of
 
 
-def as_entry(given: Any) -> Any:
-    """Return a column's entry; a text is short for its expression."""
-    return {"expression": given} if isinstance(given, str) else given
+def as_entry(given: Any, rules: int | None = RULES_9.version) -> Any:
+    """Return a column's entry as a plan of these rules has it; a text is short for its expression."""
+    entry = {"expression": given} if isinstance(given, str) else given
+    if rules is not None and isinstance(entry, Mapping) and isinstance(entry.get("expression"), str):
+        return {**entry, "expression": unambiguous(entry["expression"])}
+    return entry
 
 
-def codebook_of(columns: object) -> dict[str, Variable]:
+def codebook_of(columns: object, rules: int | None = RULES_9.version) -> dict[str, Variable]:
     """Return the variable of each entry: first those of the table, and then the derived ones in their order.
 
     Raises:
@@ -27,7 +32,7 @@ def codebook_of(columns: object) -> dict[str, Variable]:
             "columns gives each column's name {range = [LOW, HIGH]} or "
             f'{{levels = ["FIRST", "SECOND"]}}; got {columns!r:.80}'
         )
-    entries = {name: as_entry(given) for name, given in columns.items()}
+    entries = {name: as_entry(given, rules) for name, given in columns.items()}
     derived = [
         name for name, entry in entries.items() if isinstance(entry, Mapping) and "expression" in entry
     ]

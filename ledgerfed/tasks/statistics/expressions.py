@@ -7,7 +7,13 @@
 Rules:
 - a date is its days since 1970, and so is a text such as "2020-01-31" beside a number;
 - what depends on a missing value is missing, as in R; a row passes a filter only if that is true;
-- a text that is no level of its column is an error, and not just never equal.
+- a text that is no level of its column is an error, and not just never equal;
+- & and | bind as in Python; a new plan has `and` and `or` wherever that matters (`precedence.py`).
+
+Only in a plan that names its `rules`, since an earlier one keeps the rows that were approved:
+- what is not finite, such as x / 0 and log(0), is missing;
+- two dates differ by whole milliseconds, so that the error of a float moves no row across a limit;
+- a cell that holds 3.1 in single precision equals a written 3.1, as in pandas.
 """
 
 from __future__ import annotations
@@ -26,9 +32,10 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.data.modalities.labels import label, listed
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.display.text import visible, without_middle
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.levels import (
     are_numbers,
     level_of,
@@ -41,6 +48,7 @@ from ledgerfed.tasks.statistics.variables import Codebook, find
 
 LONGEST: Final = 500
 _SHOWN: Final = 80
+_MILLISECONDS_A_DAY: Final = 86_400_000
 _ARITHMETIC: Final[Mapping[type, Callable[..., Any]]] = {
     ast.Add: operator.add,
     ast.Sub: operator.sub,
@@ -96,16 +104,28 @@ def least_positive(text: str) -> float | None:
     return None
 
 
-def evaluated(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Value:
+def evaluated(
+    text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES_9.version
+) -> Value:
     """Return an expression in each row of the `values`; InvalidValueError: it does not fit the codebook."""
     with np.errstate(all="ignore"):  # what is undefined is missing
-        return _Evaluation(text, values, codebook).value(_parsed(text))
+        return _Evaluation(text, values, codebook, rules).value(_parsed(text))
 
 
-def condition(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Floats:
+def condition(
+    text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES_9.version
+) -> Floats:
     """Return 1 where a filter is true, 0 where it is false, and else NaN; raises as `evaluated`."""
     with np.errstate(all="ignore"):
-        return _Evaluation(text, values, codebook).truth(_parsed(text))
+        return _Evaluation(text, values, codebook, rules).truth(_parsed(text))
+
+
+def undefined(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Booleans:
+    """Return the rows that an operation such as x / 0 leaves without a value; raises as `evaluated`."""
+    evaluation = _Evaluation(text, values, codebook, RULES_9.version)
+    with np.errstate(all="ignore"):
+        missing: Booleans = np.isnan(evaluation.value(_parsed(text)).numbers)
+    return missing & evaluation.undefined
 
 
 def _parsed(text: str) -> ast.expr:
@@ -136,10 +156,14 @@ def _error(text: str, problem: str, remedy: str) -> InvalidValueError:
 
 
 class _Evaluation:
-    def __init__(self, text: str, values: Mapping[str, Floats], codebook: Codebook) -> None:
+    def __init__(
+        self, text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None
+    ) -> None:
         self._text, self._values, self._codebook = text, values, codebook
         self._rows = len(next(iter(values.values()), ()))
         self._known: dict[ast.expr, Value] = {}
+        self._is_earlier = rules is None
+        self.undefined: Booleans = np.zeros(self._rows, np.bool_)
 
     def value(self, node: ast.expr) -> Value:
         if node not in self._known:  # or the work doubles at each depth
@@ -160,11 +184,35 @@ class _Evaluation:
                 return Value(np.full(self._rows, self._constant(node)), (), isinstance(node.value, bool))
             case ast.UnaryOp(ast.USub(), inner):
                 return Value(-self.number(inner))
+            case ast.BinOp(left, ast.Sub(), right) if self._are_dates(left, right) and not self._is_earlier:
+                days = self.number(left) - self.number(right)
+                return Value(np.rint(days * _MILLISECONDS_A_DAY) / _MILLISECONDS_A_DAY)
             case ast.BinOp(left, sign, right) if type(sign) in _ARITHMETIC:
-                return Value(_ARITHMETIC[type(sign)](self.number(left), self.number(right)))
+                return self._computed(_ARITHMETIC[type(sign)], left, right)
             case ast.Call(ast.Name(function) | ast.Attribute(ast.Name("np"), function)):
                 return self._call(function, node)
         return Value(self._logic(node), is_condition=True)
+
+    def _are_dates(self, *nodes: ast.expr) -> bool:
+        return all(name and find(self._codebook, name).is_date for name in map(_column_of, nodes))
+
+    def _computed(self, operation: Callable[..., Any], *nodes: ast.expr) -> Value:
+        operands = [*map(self.number, nodes)]
+        found = operation(*operands)
+        is_finite = np.isfinite(found)
+        self.undefined |= ~is_finite & ~np.isnan(operands).any(axis=0)
+        return Value(found if self._is_earlier else np.where(is_finite, found, nan))
+
+    def _beside(self, node: ast.expr, *others: ast.expr) -> Floats:
+        """Return numbers to compare; where one is a written number in single precision, it is that number."""
+        numbers = self.number(node)
+        for other in () if self._is_earlier else others:
+            match other:
+                case ast.Constant(float()) | ast.UnaryOp(ast.USub(), ast.Constant(float())):
+                    written = self._constant(other)
+                    if written % 1 and float(f"{written:.6g}") == written:  # the digits that float32 keeps
+                        numbers = np.where(numbers == float(np.float32(written)), written, numbers)
+        return numbers
 
     def number(self, node: ast.expr) -> Floats:
         found = self.value(node)
@@ -209,7 +257,7 @@ class _Evaluation:
 
     def _compared(self, sign: ast.cmpop, left: ast.expr, right: ast.expr) -> Floats:
         if type(sign) in _ORDER:
-            one, other = self.number(left), self.number(right)
+            one, other = self._beside(left, right), self._beside(right, left)
             return _unless_missing(_ORDER[type(sign)](one, other), one, other)
         if isinstance(sign, ast.Is | ast.IsNot):
             raise self._error(right, "stands after is", "write == or missing(x)")
@@ -229,13 +277,13 @@ class _Evaluation:
         if one.levels and other.levels:
             places = [one.levels.index(level) if level in one.levels else -1 for level in other.levels]
             return _unless_missing(one.numbers == _picked(places, other.numbers), one.numbers, other.numbers)
-        first, second = self.number(left), self.number(right)
+        first, second = self._beside(left, right), self._beside(right, left)
         return _unless_missing(first == second, first, second)
 
     def _call(self, function: str, node: ast.Call) -> Value:
         match function, node.args, node.keywords:
             case _, [inner], [] if function in _OF_ONE:
-                return Value(_OF_ONE[function](self.number(inner)))
+                return self._computed(_OF_ONE[function], inner)
             case _, [_, _, *_], [] if function in _OF_MANY:
                 return Value(reduce(_OF_MANY[function], map(self.number, node.args)))
             case "missing", [inner], []:
@@ -257,7 +305,7 @@ class _Evaluation:
         return Value(found, levels, one.is_condition and other.is_condition)
 
     def _cut(self, inner: ast.expr, given: ast.expr, chosen: Mapping[str | None, ast.expr]) -> Value:
-        edges, numbers = [*map(self._constant, self._items(given))], self.number(inner)
+        edges, numbers = [*map(self._constant, self._items(given))], self._beside(inner, *self._items(given))
         if len(edges) < 2 or any(start >= end for start, end in pairwise(edges)):
             raise self._error(given, "are no edges", "give two or more numbers that ascend")
         is_right = "right" not in chosen or bool(self._constant(chosen["right"]))

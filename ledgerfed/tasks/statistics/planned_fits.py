@@ -37,10 +37,16 @@ Entry = Mapping[str, Any]
 
 
 def regression_of(
-    name: str, entry: Entry, subset: tuple[str, ...], codebook: Codebook, described: Sequence[Describe] | None
+    name: str,
+    entry: Entry,
+    subset: tuple[str, ...],
+    codebook: Codebook,
+    described: Sequence[Describe] | None,
+    *,
+    rules: int | None,
 ) -> Regression:
     """Return a regression on the rows that pass the filters; InvalidValueError: the entry has a mistake."""
-    is_cox, narrower = entry["kind"] == COX, narrowed(codebook, subset)
+    is_cox, narrower = entry["kind"] == COX, narrowed(codebook, subset, rules)
     family, event = (COX, text_of(entry, "event")) if is_cox else (entry.get("family", GAUSSIAN), None)
     if not is_cox and not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
         raise InvalidValueError(f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}')

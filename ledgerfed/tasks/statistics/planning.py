@@ -42,6 +42,7 @@ from ledgerfed.tasks.statistics.planned_fits import (
     text_of,
     time_edges,
 )
+from ledgerfed.tasks.statistics.precedence import unambiguous
 from ledgerfed.tasks.statistics.variables import (
     Codebook,
     find,
@@ -82,12 +83,12 @@ def make_plan(
     Raises:
         InvalidValueError: anything in them is wrong; the line names the analysis or column, and the remedy.
     """
-    controls, codebook, entries = Controls(**chosen), codebook_of(columns), _named(analyses)
+    controls, codebook, entries = Controls(**chosen), codebook_of(columns, rules), _named(analyses)
     has_flags, found = chosen.get("round_to", ROUND_TO) is None, list[Analysis]()
     for name, entry in sorted(entries.items(), key=lambda item: item[1]["kind"] != "describe"):
         described = [one for one in found if isinstance(one, Describe)] if has_flags else None
         with _about(name):  # tables come first, as with flags the guards of a regression depend on them
-            found.append(_analysis(name, entry, controls.subset, codebook, described))
+            found.append(_analysis(name, entry, controls.subset, codebook, described, rules=rules))
     used = with_sources(
         (name for analysis in found for name in _columns_of(analysis)),
         {name: variable.expression for name, variable in codebook.items()},
@@ -140,7 +141,8 @@ def _require_same(plan: AnalysisPlan, analysis: Analysis, codebook: Codebook) ->
         if analysis.edges[-1] != high:
             raise InvalidValueError(f"its bins do not end with the range, at {written(high)}; {_AGAIN}")
     entry = written_analysis(analysis)
-    again = _analysis(analysis.name, entry, (), codebook, plan.describe if plan.has_flags else None)
+    described = plan.describe if plan.has_flags else None
+    again = _analysis(analysis.name, entry, (), codebook, described, rules=plan.rules)
     if isinstance(analysis, Regression) and again != analysis:
         raise InvalidValueError(f"its terms or guards do not follow from {analysis.formula!r}; {_AGAIN}")
     if not plan.has_flags and again != analysis:
@@ -148,30 +150,36 @@ def _require_same(plan: AnalysisPlan, analysis: Analysis, codebook: Codebook) ->
 
 
 def _analysis(
-    name: str, entry: Entry, of_all: Sequence[str], codebook: Codebook, described: Sequence[Describe] | None
+    name: str,
+    entry: Entry,
+    of_all: Sequence[str],
+    codebook: Codebook,
+    described: Sequence[Describe] | None,
+    *,
+    rules: int | None,
 ) -> Analysis:
     """Return an analysis with the filters `of_all` before its own; only one with flags has `described`."""
-    subset = filters_of(of_all, entry)
+    subset = filters_of(of_all, entry, rules)
     for text in subset:
         condition(text, {}, codebook)
     if entry["kind"] == "describe":
         return replace(_describe(name, entry, codebook), subset=subset)
     if entry["kind"] == "kaplan_meier":
         return replace(_curves(name, entry, codebook, has_flags=described is not None), subset=subset)
-    return regression_of(name, entry, subset, codebook, described)
+    return regression_of(name, entry, subset, codebook, described, rules=rules)
 
 
-def filters_of(of_all: Sequence[str], entry: Entry) -> tuple[str, ...]:
+def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES_9.version) -> tuple[str, ...]:
     """Return an analysis's filters after those of the plan, each condition once."""
     texts = [
-        text
+        text if rules is None else unambiguous(text)
         for given in (of_all, entry.get("subset", ()))
         if not (isinstance(given, list | tuple) and not given)
         for text in texts_of(given, "subset", '["age >= 18"]')
     ]
     found = [part for text in texts for part in conditions_in(text)]
     if found != (again := [part for text in found for part in conditions_in(text)]):
-        return filters_of(again, {})
+        return filters_of(again, {}, rules)
     for text in (text for text in found if not columns_in(text)):
         raise InvalidValueError(f'the filter {text!r:.80} uses no column; write one as "age >= 18"')
     return tuple(dict.fromkeys(found))

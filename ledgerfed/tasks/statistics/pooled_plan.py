@@ -47,7 +47,7 @@ class PooledPlan:
             for name in dict.fromkeys(one.column for one in factors if is_category(one, codebook)):
                 present = [codebook[name].levels[int(place)] for place in np.unique(kept.values[name])]
                 if name in self.guessed and 1 < len(present) < len(
-                    narrowed(codebook, fit.subset)[name].levels
+                    narrowed(codebook, fit.subset, self.plan.rules)[name].levels
                 ):
                     yield f"{spelled_column(name)} in {present!r}"
 
@@ -82,7 +82,9 @@ def pooled_plan(table: PooledTable, given: WrittenPlan) -> PooledPlan:
             raise InvalidValueError(patients.doubts[name])
         cells[name] = column.cells
         if name in patients.dates:
-            cells[name] = np.datetime64(0, "s") + (column.cells * 86_400).astype("timedelta64[s]")
+            cells[name] = np.datetime64(0, "ms") + np.rint(column.cells * 86_400_000).astype(
+                "timedelta64[ms]"
+            )
         codebook[name] = entries.get(name, {})
         if isinstance(codebook[name], Mapping) and not _has(codebook[name], _OF_VALUES):
             found = {"date": True} if name in patients.dates else _entry(column, uses[name], given.analysis)

@@ -97,7 +97,8 @@ class PooledTable:
         changed, dates, doubts = dict[str, pd.Series](), set[str](), dict[str, str]()
         is_joined = rows.repeats or any(own is not None for own in wanted.values())
         for name, own_visit in wanted.items():
-            if not (is_joined or holds_text(table, name) or table[name].dtype.is_temporal()):
+            kind = table[name].dtype  # narwhals knows neither Arrow's date64 nor pandas' periods
+            if not (is_joined or holds_text(table, name) or kind.is_temporal() or kind == nw.Unknown):
                 continue
             cells = given = _in_pandas(table, name)
             place = f"{rows.origin}, {name!r}"

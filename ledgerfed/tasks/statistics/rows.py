@@ -9,7 +9,7 @@ import hashlib
 import io
 import json
 import zipfile
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress
 from pathlib import Path
@@ -26,14 +26,16 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Variable
+from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
-from ledgerfed.tasks.statistics.expressions import evaluated
+from ledgerfed.tasks.statistics.expressions import Value, evaluated, undefined
 from ledgerfed.tasks.statistics.formula import parse
-from ledgerfed.tasks.statistics.variables import Codebook
+from ledgerfed.tasks.statistics.precedence import unambiguous
 
 if TYPE_CHECKING:
     import pandas as pd
 
+_INFINITE: Final = "this plan of an earlier release takes the first two for infinite, a new one for missing"
 _CHUNK: Final = 1 << 14
 _MIXING: Final = ((32, np.uint64(0xBF58476D1CE4E5B9)), (29, np.uint64(0x94D049BB133111EB)))
 """Shifts and SplitMix64's odd factors. Each step is one to one, so any changed cell changes its row's sum."""
@@ -148,7 +150,10 @@ def rows_of(
         NotFoundError: the table lacks a column of the plan.
         InvalidValueError: a cell is outside the codebook, or the columns differ in length.
     """
-    return Rows(*values_of(cells, plan.variables, place=place, events=_events(plan), doubts=doubts))
+    values, notes = values_of(
+        cells, plan.variables, place=place, events=_events(plan), doubts=doubts, rules=plan.rules
+    )
+    return Rows(values, (*notes, *(f"{place}, {one}" for one in _on_expressions(plan, values))))
 
 
 def values_of(
@@ -158,6 +163,7 @@ def values_of(
     place: str,
     events: Collection[str | None] = (),
     doubts: Mapping[str, str] | None = None,
+    rules: int | None = RULES_9.version,
 ) -> tuple[dict[str, Floats], tuple[str, ...]]:
     """Return the values and the notes of `rows_of`; derived columns follow those that they use."""
     import pandas as pd
@@ -171,6 +177,7 @@ def values_of(
             variable=variable,
             is_event=variable.name in events,
             doubt=(doubts or {}).get(name),
+            rules=rules,
         )
         values[variable.name], said = read_column(column)
         if name != variable.name:
@@ -178,9 +185,10 @@ def values_of(
         notes += said
     if len(lengths := {len(column) for column in values.values()}) > 1:
         raise InvalidValueError(f"{place} has columns of {listed(sorted(lengths))} rows; give one length")
+    codebook = {one.name: one for one in variables}
     for variable in variables:
         if variable.expression is not None:
-            derived = pd.Series(_derived(variable.expression, values, {one.name: one for one in variables}))
+            derived = pd.Series(_as_cells(evaluated(variable.expression, values, codebook, rules)))
             about = f"{place}, {variable.name!r} = {variable.expression}"
             column = SiteColumn(about, derived, replace(variable, is_date=False), variable.name in events)
             values[variable.name], said = read_column(column)
@@ -188,9 +196,23 @@ def values_of(
     return values, tuple(notes)
 
 
-def _derived(expression: str, values: Mapping[str, Floats], codebook: Codebook) -> NDArray[Any]:
+def _on_expressions(plan: AnalysisPlan, values: Mapping[str, Floats]) -> Iterator[str]:
+    """Yield where filters and derived columns are undefined, or do not mean what they seem to."""
+    texts = {f"{one.name!r} = {one.expression}": one.expression for one in plan.variables if one.expression}
+    texts |= {f"the filter {text}": text for analysis in plan.analyses for text in analysis.subset}
+    for about, text in texts.items():
+        if (worded := unambiguous(text)) != text:
+            yield (
+                f"{about}: this plan applies & and | first, as earlier releases did; if {worded!r} is meant, "
+                "propose a new plan"
+            )
+        if rows := int(undefined(text, values, plan.codebook).sum()):
+            outcome = _INFINITE if plan.rules is None else "it is missing there"
+            yield f"{about}: undefined in {counted(rows, 'row')}, as x / 0, log(0) or sqrt(-1) is; {outcome}"
+
+
+def _as_cells(found: Value) -> NDArray[Any]:
     """Return a derived column as a table would have it: numbers and NaN, or texts and None."""
-    found = evaluated(expression, values, codebook)
     if not found.levels:
         return found.numbers
     return np.array([*found.levels, None], object)[np.nan_to_num(found.numbers, nan=-1).astype(np.intp)]

@@ -84,7 +84,7 @@ def analysis_in_words(analysis: Analysis) -> str:
 
 
 def _bracketed(condition: str) -> str:
-    return f"({condition})" if re.search(r"(?<![^\W\d])or\b", condition) else condition
+    return f"({condition})" if re.search(r"(?<![^\W\d])or\b|\|", condition) else condition
 
 
 def variable_in_words(variable: Variable) -> str:

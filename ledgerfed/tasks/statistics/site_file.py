@@ -116,7 +116,7 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
     notes = [*table.settings.notes_on(table.opened, (*variables, patients.id_col, patients.visit_col))]
     notes += [*_summaries(table.read), *patients.notes]
     for name, variable in () if plan.has_flags else variables.items():
-        cells, said = _prepared(frame[name], variable, f"{table.opened.origin}, {name!r}")
+        cells, said = _prepared(frame[name], variable, f"{table.opened.origin}, {name!r}", plan.rules)
         rows, on_visits = patients.rows_for(name, cells, own_visit=variable.visit, visit=plan.visit)
         columns[name] = patients.cells_at(cells, rows).rename_axis(ROW)
         notes += [*said, *on_visits]
@@ -198,10 +198,12 @@ def _variables(names: Collection[str], plan: AnalysisPlan) -> dict[str, Variable
     return {name: one for name, one in found.items() if name is not None}
 
 
-def _prepared(cells: pd.Series, variable: Variable, place: str) -> tuple[pd.Series, list[str]]:
+def _prepared(
+    cells: pd.Series, variable: Variable, place: str, rules: int | None
+) -> tuple[pd.Series, list[str]]:
     """Return a column after what must be decided on all its rows: how dates are written, and what is rare."""
     if variable.is_date:
-        return read_days(cells, place)
+        return read_days(cells, place, rules)
     if not are_numbers(variable.levels):
         return cells, []
     return without_missing_words(cells, place, is_known=True)

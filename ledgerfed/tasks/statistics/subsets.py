@@ -8,23 +8,23 @@ from math import floor
 
 import numpy as np
 
-from ledgerfed.protocol.analysis_plan import MILLION
+from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan
 from ledgerfed.tasks.statistics.expressions import columns_in, condition, least_positive
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.variables import Codebook, find
 
 
-def passing(rows: Rows, subset: Sequence[str], codebook: Codebook) -> tuple[Rows, list[int]]:
+def passing(rows: Rows, subset: Sequence[str], plan: AnalysisPlan) -> tuple[Rows, list[int]]:
     """Return the rows that pass all filters, and how many each removes of those that reach it."""
     removed = []
     for text in subset:
-        passes = condition(text, rows.values, codebook) == 1
+        passes = condition(text, rows.values, plan.codebook, plan.rules) == 1
         removed.append(len(rows) - int(passes.sum()))
         rows = rows[passes]
     return rows, removed
 
 
-def narrowed(codebook: Codebook, subset: Sequence[str]) -> Codebook:
+def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Codebook:
     """Return the codebook without the levels that a filter on one column excludes, unless it excludes all.
 
     A filter that keeps only positive numbers also raises a range above 0, so that it has a logarithm.
@@ -33,7 +33,8 @@ def narrowed(codebook: Codebook, subset: Sequence[str]) -> Codebook:
     for text in subset:
         match columns_in(text):
             case [name] if levels := find(codebook, name).levels:
-                passes = condition(text, {name: np.arange(len(levels), dtype=np.float64)}, codebook) == 1
+                each_level = {name: np.arange(len(levels), dtype=np.float64)}
+                passes = condition(text, each_level, codebook, rules) == 1
                 kept = tuple(level for level in found[name].levels if passes[levels.index(level)])
                 found[name] = replace(found[name], levels=kept or found[name].levels)
             case [name] if (least := least_positive(text)) is not None:

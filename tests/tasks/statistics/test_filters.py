@@ -70,3 +70,26 @@ def test_a_plan_names_a_level_of_its_codebook_that_has_no_complete_row():
 def test_a_filter_for_positive_numbers_allows_their_logarithm():
     study = study_of(ROWS, columns={"visits": COLUMNS["visits"]})
     assert study.glm("y ~ np.log(visits)", subset="visits > 0").nobs == (ROWS.visits > 0).sum()
+
+
+@pytest.mark.parametrize(
+    ("text", "steps"),
+    [
+        ("icu & dead == 0", ["icu", "dead == 0"]),
+        ("icu == True & dead == False", ["icu == True", "dead == False"]),
+        ("icu & (dead == 0)", ["icu & (dead == 0)"]),
+    ],
+)
+def test_an_ampersand_joins_conditions_and_the_flow_shows_how(text, steps):
+    rows = ROWS.assign(icu=ROWS.w > 1)
+    table = study_of(rows).describe("arm", subset=text)
+    assert (table.nobs, table.flow.step.tolist()[1 : len(steps) + 1]) == (len(rows.query(text)), steps)
+
+
+@pytest.mark.parametrize("text", ["age / start", "log(start)"])
+def test_what_is_undefined_is_missing_and_a_note_counts_it(text):
+    study, zeros = study_of(ROWS, columns={"ratio": text}), (ROWS.start == 0).sum()
+    for fit in (study.glm("ratio ~ arm"), study.glm("y ~ arm", subset=f"{text} != 999")):
+        assert fit.nobs == len(ROWS) - zeros
+        assert any(text in note and f"undefined in {zeros} rows" in note for note in fit.notes)
+        assert not any("undefined" in note for note in fit.release().notes)
