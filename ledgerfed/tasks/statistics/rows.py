@@ -19,7 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.data.modalities.labels import counted, listed
-from ledgerfed.data.modalities.other_names import similar_name
+from ledgerfed.data.modalities.other_names import renaming, similar_name
 from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.series.arrays import Floats
@@ -227,8 +227,10 @@ def _own_names(names: Iterable[str], wanted: Sequence[str], place: str) -> list[
         similar = similar_name(lacking[0], spare)
         has = f"only {listed(names)}" if similar is None else f"but it has {similar!r}"
         raise NotFoundError(
-            f"{place} has no column {listed(lacking)}, {has}; name the columns as the plan does, and add an "
-            "empty one for what was not recorded"
+            f"{place} has no column {', '.join(map(repr, lacking))}, {has}; name the columns as the plan "
+            "does, and add an empty one for what was not recorded. For a file such as ours.csv, column "
+            f"settings can rename them: write {renaming(similar or 'YOURS', lacking[0])} under [statistics] "
+            "in ours.columns.toml beside it"
         )
     return [*filter(None, taken)]
 

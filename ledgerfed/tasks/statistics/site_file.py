@@ -150,17 +150,19 @@ def _open(source: Source, plan: AnalysisPlan) -> _SiteTable:
     texts += read.of(Kind.TIME)  # a code such as 20240131 is what the codebook says
     texts += [name for name in read.of(Kind.NUMBER) if has_long_numbers(read.columns[name].values)]
     opened = settings.applied(source_of(read, Path(), texts, time_col=""))
-    named = _required(opened, plan.id_col, "id_col") if plan.id_col else settings.id_column(opened)
+    named = _required(opened, plan.id_col, "id_col", plan) if plan.id_col else settings.id_column(opened)
     found = named or find_ids(opened.frame, visit=opened.find(plan.visit_col))
     return _SiteTable(read, opened, settings, found, named or usual_id(opened.frame.columns) or found)
 
 
-def _required(table: Opened, name: str, key: str) -> str:
+def _required(table: Opened, name: str, key: str, plan: AnalysisPlan) -> str:
     if (found := table.find(name)) is None:
+        read = (one.name for one in plan.variables if one.expression is None and one.name != name)
+        others = ", ".join(repr(one) for one in read if table.find(one) is None)
         raise NotFoundError(
             f"{table.origin} has no column {name!r}, which is the plan's {key}, only "
             f"{listed(table.frame.columns)}; rename yours, or write {renaming('YOURS', name)} into your "
-            "column settings"
+            "column settings" + (f". It also lacks {others}" if others else "")
         )
     return found
 
@@ -179,7 +181,7 @@ def _patients(table: _SiteTable, plan: AnalysisPlan) -> PatientRows:
         )
     joined = patient_rows(origin, frame, id_col=table.id_col, visit_col=visit_col)
     if joined.repeats and plan.visit_col:
-        _required(table.opened, plan.visit_col, "visit_col")
+        _required(table.opened, plan.visit_col, "visit_col", plan)
     if not plan.has_flags:
         return joined if plan.id_col else joined.unless_stray(frame[name] for name in frame.columns)
     note = (

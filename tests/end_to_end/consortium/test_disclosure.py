@@ -50,7 +50,7 @@ def test_statistics_name_their_columns_and_what_holds_with_all_and_with_the_fewe
     assert "a least cell size protects against no member" in said
     assert "can steer a fit and read single patients" in said
     *_, sees, risk = found.brief().values()
-    assert sees.startswith("any member can work out some of them from the sums, and the one other member")
+    assert sees.startswith("any member can work out some of this site's figures, and the one other member")
     assert risk.startswith("members can work out single patients")
     keys = [one.key for one in found.readers]
     assert keys == ["members", "colluders", "auditors", "public", "consortium", "relays", "chain"]

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from ledgerfed.errors import StoreError
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of
@@ -32,17 +33,21 @@ def exposures_in_words(record: StudyRecord) -> tuple[str, ...]:
     home = consortium_home(record.folder)
     file, me, exposures = require_founded(home), own_signer(home).address, Exposures(home)
     own = next((name for name, at in file.places.items() if file.addresses[at] == me), to_hex(me))
-    absent = exposures.of(record, without=me) if record.waits_for(me) else []
-    return tuple(_words(own, exposures.of(record), absent))
+    try:
+        now = exposures.of(record, with_accepted=True)
+        absent = exposures.of(record, without=me, with_accepted=True) if record.waits_for(me) else []
+    except StoreError as error:
+        return (f"what the differences from earlier studies show is not known: {error}",)
+    return tuple(_words(own, now, absent))
 
 
 def _words(own: str, now: Sequence[Exposure], if_declined: Sequence[Exposure]) -> Iterator[str]:
     if mine := [one for one in now if one.site == own]:
-        waits = ". No node sends until this site or all other members accept that"
-        yield (
-            f"whoever reads both this study and {_earlier(mine)}: their difference shows this site's figures"
-            + (waits if any(one.awaited for one in mine) else ", and needs no further consent")
-        )
+        yield f"whoever reads this study and {_earlier(mine)}: their difference shows this site's figures"
+        if any(one.awaited for one in mine):
+            yield "the other members can accept that without this site"
+        else:
+            yield "that is accepted, and needs no further consent"
     if mine := [one for one in if_declined if one.site == own]:
         yield f"if this site declines and the others go on, the difference from {_earlier(mine)} shows them"
     for site in dict.fromkeys(one.site for one in now if one.site != own):

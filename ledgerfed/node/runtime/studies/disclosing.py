@@ -143,7 +143,7 @@ class StudyDisclosure:
             )
             colluding = min(self.sizes, key=lambda size: size.colluders or 0).colluding
             sees = (
-                f"any member can work out some of them from the sums, and {colluding} can read them all"
+                f"any member can work out some of this site's figures, and {colluding} can read them all"
                 if self.epsilon is None
                 else f"{colluding}, who can take away all noise but this site's own"
             )
