@@ -1,9 +1,16 @@
-"""Who may see what is the member's own: whoever sits at its machine, and programs with a reader's key."""
+"""Finds the `Person` of a request, and refuses what that person may not see.
+
+The first of these that is valid says who asks: a bearer key, a session's cookie, a key as the browser's
+password, the account of the connection. A browser sends the last three whatever page asks, so they open the
+member's own pages and sign only if the request names no other site as its origin.
+"""
 
 from __future__ import annotations
 
+import time
 from base64 import b64decode
 from contextlib import suppress
+from hashlib import sha256
 from ipaddress import ip_address
 from pathlib import Path
 from typing import Final
@@ -12,64 +19,64 @@ from fastapi import Request
 from starlette.types import Scope
 
 from ledgerfed.errors import NotFoundError
+from ledgerfed.store.keyless_signing import is_signing_keyless
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import is_study
-from ledgerfed_api.accounts import is_somebody_else
+from ledgerfed_api.accounts import TABLES, is_somebody_else
+from ledgerfed_api.person import Credential, Person
 from ledgerfed_api.problems import OutOfScopeError
-from ledgerfed_api.readers import EVERYTHING, ReaderScope, scope_of
+from ledgerfed_api.readers import EVERYTHING, KeyHolder, Role, holder_of
+from ledgerfed_api.sign_ins import is_signed_in
 
 STUDY_PREFIX: Final = "/studies/"
 OUT_OF_SCOPE: Final = "this key is for other studies; /v1/studies lists them, with their links"
-_OWN_ACCOUNT = "ledgerfed.own_account"
+_PERSON: Final = "ledgerfed.person"
+_OPERATOR: Final = KeyHolder("the operator", Role.CUSTODIAN, EVERYTHING)
 _LOCAL_NAMES = ("localhost", "127.0.0.1", "[::1]")
 _FROM_ELSEWHERE = frozenset({"forwarded", "x-forwarded-for", "x-real-ip", "via"})
 """What proxies add to a request."""
 
 
+def person_of(request: Request) -> Person:
+    """Return who asks, which is found out once; StoreError: the keys or sign-ins cannot be read."""
+    if _PERSON not in request.scope:
+        request.scope[_PERSON] = _identify(request, request.app.state.desk.settings.workspace)
+    person: Person = request.scope[_PERSON]
+    return person
+
+
 def require_home(request: Request, what: str = "forecasts") -> None:
-    """Raise NotFoundError unless a request comes from this machine; `what` it asks for, in the plural."""
-    if not is_at_home(request):
+    """Raise NotFoundError unless the person sees the member's own pages; `what` is asked for, a plural."""
+    if not person_of(request).sees_own:
         raise NotFoundError(
-            f"{what} are shown only on the machine of the member's node, and to programs with a key of its "
-            "(ledgerfed key reader)"
+            f"{what} are shown only on the machine of the member's node to its account, to whoever has "
+            "signed in (ledgerfed key link), and to programs with a key (ledgerfed key reader)"
         )
 
 
 def require_reader(request: Request, directory: Path, what: str) -> None:
     """As `require_home`, but a reader's key will do; a browser sends none by itself, whatever page asks."""
-    if is_reader(request, directory):
+    person = person_of(request)
+    if person.reads_predictions(directory):
         return
-    scope = key_scope(request, directory)
-    if scope is not None and not scope.covers(directory):
+    if person.scope is not None and not person.reads(directory):
         raise OutOfScopeError(OUT_OF_SCOPE)
     require_home(request, what)
 
 
-def is_reader(request: Request, directory: Path) -> bool:
-    """Return whether `require_reader` lets a request see the member's own results in a directory."""
-    scope = key_scope(request, directory)
-    if scope is None:
-        return is_at_home(request)
-    is_bearer = request.headers.get("authorization", "").lower().startswith("bearer ")
-    return scope.covers(directory) and (is_bearer or is_at_home(request))
+def require_own_page(request: Request) -> None:
+    """Raise NotFoundError unless a request names this server as its origin, as its pages' scripts do."""
+    if "origin" not in request.headers or _is_cross_origin(request):
+        origin, host = request.headers.get("origin", ""), request.headers.get("host", "")
+        raise NotFoundError(
+            f"only this server's own page sends that, but the origin {origin!r:.200} is not that of the host "
+            f"{host!r:.200}; a proxy must pass the Host header on, with its port"
+        )
 
 
 def may_read(request: Request, directory: Path) -> bool:
-    """Return whether a request may see what derives from the members' updates.
-
-    In a private directory and in every study's folder that takes the member's own account, or a reader key
-    for it: as a bearer token, or as the password that a browser asks for.
-    """
-    if not is_guarded(directory):
-        return True
-    scope = reader_scope(request, directory)
-    return scope is not None and scope.covers(directory)
-
-
-def reads_released(request: Request, directory: Path) -> bool:
-    """Return whether a request has a key that reads statistics only as they are released."""
-    scope = key_scope(request, directory)
-    return scope is not None and not scope.is_exact
+    """Return whether a request may see what derives from the members' updates."""
+    return not is_guarded(directory) or person_of(request).reads(directory)
 
 
 def is_guarded(directory: Path) -> bool:
@@ -77,18 +84,9 @@ def is_guarded(directory: Path) -> bool:
     return is_private(directory) or is_study(directory)
 
 
-def reader_scope(request: Request, directory: Path) -> ReaderScope | None:
-    """Return what a request may read, None for a stranger's; a key's scope holds at home, too."""
-    return key_scope(request, directory) or (EVERYTHING if is_at_home(request) else None)
-
-
-def key_scope(request: Request, directory: Path) -> ReaderScope | None:
-    """Return the scope of a request's reader key; None if it has no valid one."""
-    kind, _, key = request.headers.get("authorization", "").partition(" ")
-    if kind.lower() == "basic":
-        with suppress(ValueError):
-            kind, key = "bearer", b64decode(key).decode().partition(":")[2]
-    return scope_of(directory, key.strip()) if kind.lower() == "bearer" else None
+def cookie_name(request: Request) -> str:
+    """Return the name of the session's cookie; a browser has one set of cookies for all ports of a host."""
+    return "ledgerfed-" + sha256(request.headers.get("host", "").encode()).hexdigest()[:12]
 
 
 def base_of(scope: Scope) -> str:
@@ -120,7 +118,7 @@ def is_known_host(host: str, named: str) -> bool:
 
 
 def is_at_home(request: Request) -> bool:
-    """Whether the member asks: on this machine, by no proxy, by no other site's script or name."""
+    """Whether the node's account or root asks: on this machine, by no proxy, by no other site or name."""
     own_site = f"http://{request.headers.get('host')}"
     if not _FROM_ELSEWHERE.isdisjoint(request.headers) or request.headers.get("origin", own_site) != own_site:
         return False
@@ -130,6 +128,51 @@ def is_at_home(request: Request) -> bool:
             return False
     except ValueError:  # a test client, or a socket without an address
         return False
-    if _OWN_ACCOUNT not in request.scope:  # a page asks several times, and Linux lists all connections for it
-        request.scope[_OWN_ACCOUNT] = server is None or not is_somebody_else(client.port, server[1])
-    return bool(request.scope[_OWN_ACCOUNT])
+    return server is None or not is_somebody_else(client.port, server[1])
+
+
+def _identify(request: Request, directory: Path) -> Person:
+    credential, holder = _secret_holder(request, directory)
+    if holder is not None:
+        is_intended = credential is Credential.BEARER or not _is_cross_origin(request)
+        may_sign = holder.role is Role.CUSTODIAN and is_intended
+        sees_own = may_sign or is_at_home(request)
+    elif is_at_home(request):
+        credential, holder, sees_own = Credential.ACCOUNT, _OPERATOR, True
+        is_account_known = Path(TABLES[0]).exists()
+        has_wrong_key = "authorization" in request.headers
+        may_sign = is_signing_keyless(directory) and is_account_known and not has_wrong_key
+    else:
+        return Person()
+    return Person(
+        name=holder.name,
+        role=holder.role,
+        credential=credential,
+        scope=holder.scope,
+        sees_own=sees_own,
+        may_sign=may_sign,
+    )
+
+
+def _secret_holder(request: Request, directory: Path) -> tuple[Credential | None, KeyHolder | None]:
+    """Return the kind of a request's secret, and whose it is."""
+    kind, _, key = request.headers.get("authorization", "").partition(" ")
+    if kind.lower() == "bearer" and (holder := holder_of(directory, key.strip())):
+        return Credential.BEARER, holder
+    session = request.cookies.get(cookie_name(request))
+    if session and not _is_cross_origin(request) and is_signed_in(directory, session, time.time()):
+        return Credential.SESSION, _OPERATOR
+    if kind.lower() == "basic" and (password := _password_in(key)):
+        return Credential.PASSWORD, holder_of(directory, password)
+    return None, None
+
+
+def _password_in(basic: str) -> str:
+    with suppress(ValueError):
+        return b64decode(basic).decode().partition(":")[2].strip()
+    return ""
+
+
+def _is_cross_origin(request: Request) -> bool:
+    host = request.headers.get("host")
+    return request.headers.get("origin") not in (None, f"http://{host}", f"https://{host}")

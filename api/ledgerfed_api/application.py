@@ -37,6 +37,7 @@ from ledgerfed_api.routes import (
     risk_models,
     risks,
     rounds,
+    sign_in,
     studies,
     sums,
     trail,
@@ -127,6 +128,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         metrics,
         pages,
         answers,
+        sign_in,
     ):
         app.include_router(routes.router)
     describe(app)

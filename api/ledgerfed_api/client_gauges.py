@@ -21,7 +21,7 @@ from ledgerfed.store.metrics import METRICS, read_metrics
 from ledgerfed.store.round_metrics import RoundMetrics, name_of, standing
 from ledgerfed.store.study_folders import is_study, study_folders, study_name
 from ledgerfed.tasks.network.member import certified_in
-from ledgerfed_api.access import is_reader
+from ledgerfed_api.access import person_of
 
 RECENT_ROUNDS: Final = 32
 RECENT_BYTES: Final = 1 << 18
@@ -38,7 +38,8 @@ class ClientGauges(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield nothing unless a directory that the request may read keeps metrics."""
         folders = (self._directory, *study_folders(self._directory))
-        told = [one for one in folders if (one / METRICS).exists() and is_reader(self._request, one)]
+        measured = (one for one in folders if (one / METRICS).exists())
+        told = [one for one in measured if person_of(self._request).reads_predictions(one)]
         if not told:
             return
         labels = ["study", "member", "stage"]

@@ -33,15 +33,15 @@ from ledgerfed_api.access import (
     host_of,
     is_guarded,
     is_known_host,
-    key_scope,
     may_read,
-    reads_released,
+    person_of,
     route_path,
 )
 from ledgerfed_api.problems import KeyRequiredError, OutOfScopeError, problem
 from ledgerfed_api.settings import Settings
+from ledgerfed_api.sign_ins import PATH as SIGN_IN
 
-_OPEN: Final = frozenset({"/healthz", "/readyz", "/v1/node/health", "/metrics", "/openapi.json"})
+_OPEN: Final = frozenset({"/healthz", "/readyz", "/v1/node/health", "/metrics", "/openapi.json", SIGN_IN})
 _OPEN_UNDER: Final = ("/static/", "/problems/")
 _WITHOUT_TOTALS: Final = re.compile(
     r"/(|overview|history|peers|search|banner|trail|results|sums|docs|report\.\w+|v1/history)"
@@ -96,15 +96,16 @@ class Guard:
             if is_open(path):
                 return None
             if may_read(request, directory):
-                is_raw = not _WITHOUT_TOTALS.fullmatch(path) and reads_released(request, directory)
+                is_raw = not _WITHOUT_TOTALS.fullmatch(path) and person_of(request).reads_released
                 is_refused = is_raw and _may_have_statistics(directory)
                 return problem(request, OutOfScopeError.code, _ONLY_RELEASED) if is_refused else None
-            has_key = key_scope(request, directory) is not None
+            has_key = person_of(request).scope is not None
         except StoreError as error:
             return problem(request, error.code, str(error))
         if not has_key:
             detail = (
-                "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`)"
+                "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`), "
+                "or sign in as its operator (`ledgerfed key link`)"
             )
             return problem(request, KeyRequiredError.code, detail)
         if _lists_studies(path) and not is_study(directory):

@@ -20,6 +20,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from starlette.exceptions import HTTPException
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed_api.sign_ins import PATH as SIGN_IN
 
 MEDIA_TYPE = "application/problem+json"
 _log = logging.getLogger(__name__)
@@ -190,7 +191,7 @@ def _answer(request: Request, error: Exception) -> Response:
             return problem(request, "invalid-request", "the request is malformed", _fields(error.errors()))
         case HTTPException(status_code=HTTPStatus.METHOD_NOT_ALLOWED):
             refusal = problem(request, "method-not-allowed", f"{request.method} is not allowed here")
-            refusal.headers["Allow"] = "GET, POST" if _POSTED.search(request.url.path) else "GET"
+            refusal.headers["Allow"] = _methods_of(request.url.path)
             return refusal
         case HTTPException():
             return problem(request, "not-found", f"there is nothing at {request.url.path}")
@@ -199,6 +200,12 @@ def _answer(request: Request, error: Exception) -> Response:
         case _:
             _log.exception("unexpected", exc_info=error)
             return problem(request, "internal", "an unexpected error; nothing was changed")
+
+
+def _methods_of(path: str) -> str:
+    if path == SIGN_IN:
+        return "GET, POST, DELETE"
+    return "GET, POST" if _POSTED.search(path) else "GET"
 
 
 def _fields(errors: Any) -> list[FieldProblem]:

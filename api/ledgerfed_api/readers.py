@@ -1,4 +1,4 @@
-"""Keys with which programs elsewhere read what is not public; stored as hashes only.
+"""Keys with which people and programs read what is not public, each with a role; stored as hashes only.
 
 Rules:
 - a key reads the studies of its scope. One without a scope reads the federation of the directory itself, as
@@ -7,6 +7,7 @@ Rules:
   with a scope for none at all, and can still revoke it;
 - of statistics, a key reads only what is released, unless it is for exact totals, as all keys of earlier
   releases are. Any other has a prefix, so that an earlier release takes it for none;
+- a custodian's key has a prefix of its own, so no earlier key gains the role;
 - a study's folder has no keys: they are those of the consortium's directory.
 """
 
@@ -16,11 +17,13 @@ import hashlib
 import hmac
 import json
 import secrets
+from collections.abc import Iterator
 from dataclasses import dataclass
+from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConflictError, NotFoundError, StoreError
+from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 
@@ -28,6 +31,14 @@ FILE: Final = "readers.json"
 ROOT, ALL = ".", "*"
 """In a scope: the federation of the directory itself; and that with all studies, later ones included."""
 _RELEASED: Final = "released:"
+_CUSTODIAN: Final = "custodian:"
+
+
+class Role(StrEnum):
+    """What the holder of a key may do; `person` has the rules."""
+
+    READER = "reader"
+    CUSTODIAN = "custodian"
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,14 +61,26 @@ ROOT_ONLY: Final = ReaderScope(frozenset({ROOT}))
 EVERYTHING: Final = ReaderScope(frozenset({ALL}))
 
 
-def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY) -> str:
+@dataclass(frozen=True, slots=True)
+class KeyHolder:
+    """Whom a key was issued to, and for what."""
+
+    name: str
+    role: Role
+    scope: ReaderScope
+
+
+def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY, role: Role = Role.READER) -> str:
     """Return a new key for the reader `name`; it is shown only now."""
+    if role is Role.CUSTODIAN and scope != EVERYTHING:  # a check of a table names the other studies
+        raise InvalidValueError("a custodian answers for every study of the site; leave out --study")
     readers = _readers(directory)
     if name in readers:
         raise ConflictError(f"{name} has a key; take it back first (--revoke), or choose another name")
     key = secrets.token_urlsafe(32)
     limits = "" if scope.studies == ROOT_ONLY.studies else " " + ",".join(sorted(scope.studies))
-    _write(directory, {**readers, name: _RELEASED * (not scope.is_exact) + _hash(key) + limits})
+    prefix = _CUSTODIAN if role is Role.CUSTODIAN else _RELEASED * (not scope.is_exact)
+    _write(directory, {**readers, name: prefix + _hash(key) + limits})
     return key
 
 
@@ -69,21 +92,34 @@ def dismiss(directory: Path, name: str) -> None:
     _write(directory, {other: known for other, known in readers.items() if other != name})
 
 
-def scope_of(directory: Path, key: str) -> ReaderScope | None:
-    """Return what a key reads; None if it belongs to no reader."""
+def holder_of(directory: Path, key: str) -> KeyHolder | None:
+    """Return whose a key is; None if it is nobody's."""
     asked = _hash(key).encode()
-    for stored in _readers(directory).values():
-        known, is_limited, studies = stored.removeprefix(_RELEASED).partition(" ")
+    for known, holder in _holders(directory):
         if hmac.compare_digest(asked, known.encode(errors="replace")):
-            named = studies.split(",") if is_limited else [ROOT]
-            return ReaderScope(frozenset(named), is_exact=not stored.startswith(_RELEASED))
+            return holder
     return None
+
+
+def custodians(directory: Path) -> list[str]:
+    """Return the names of those whose keys sign."""
+    return [holder.name for _, holder in _holders(directory) if holder.role is Role.CUSTODIAN]
 
 
 def is_reader(directory: Path, key: str) -> bool:
     """Return whether the key reads this directory, or this study's folder."""
-    scope = scope_of(directory, key)
-    return scope is not None and scope.covers(directory)
+    holder = holder_of(directory, key)
+    return holder is not None and holder.scope.covers(directory)
+
+
+def _holders(directory: Path) -> Iterator[tuple[str, KeyHolder]]:
+    """Yield each key's hash, and its holder."""
+    for name, stored in _readers(directory).items():
+        prefix = next(filter(stored.startswith, (_CUSTODIAN, _RELEASED)), "")
+        known, is_limited, studies = stored.removeprefix(prefix).partition(" ")
+        named = frozenset(studies.split(",") if is_limited else [ROOT])
+        role = Role.CUSTODIAN if prefix == _CUSTODIAN else Role.READER
+        yield known, KeyHolder(name, role, ReaderScope(named, is_exact=prefix != _RELEASED))
 
 
 def _hash(key: str) -> str:

@@ -22,7 +22,7 @@ from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord
 from ledgerfed.transport.peers_note import read_note
-from ledgerfed_api.access import is_at_home, key_scope, reads_released
+from ledgerfed_api.access import person_of
 from ledgerfed_api.risk_figures import certified_rounds, figures_of, fitting_round
 from ledgerfed_api.view import View
 
@@ -30,23 +30,23 @@ from ledgerfed_api.view import View
 def results_of(view: View, request: Request) -> tuple[RoundRecord, Results, Study | None]:
     """Return the newest certified round with its results, and the plan if there is one.
 
-    Only the member gets what its task adds: at its machine, and without a reader key.
+    Only the member gets what its task adds: a custodian, or the node's account without a reader key.
     Raises:
         NotFoundError: it is a consortium, or that round's documents are not here yet.
     """
     config, home, name = view.newest_config(), view.store.directory, namer(view.names)
     if config.task_name == CONSORTIUM:
         raise NotFoundError("a consortium has no results of its own; /v1/studies links its studies'")
+    person = person_of(request)
     if config.plan is not None:
-        found, study = study_of(view, is_released=reads_released(request, home))
+        found, study = study_of(view, is_released=person.reads_released)
         results = study.results(name)
     else:
         found, study = view.round("latest"), None
         manifests = [*filter(None, map(view.decided, certified_rounds(view, None, ROUNDS)))][::-1]
         risk = figures_of(view, fitting_round(view, found)) if view.risk and found.number else None
         results = model_results(config, manifests, name, risk)
-    is_member = is_at_home(request) and key_scope(request, home) is None
-    return found, with_local_results(home, config, results) if is_member else results, study
+    return found, with_local_results(home, config, results) if person.is_member else results, study
 
 
 def study_of(view: View, *, is_released: bool) -> tuple[RoundRecord, Study]:

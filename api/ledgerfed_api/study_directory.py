@@ -26,7 +26,7 @@ from ledgerfed.node.runtime.studies.overview import DAMAGED, StudySummary, study
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders, study_name
-from ledgerfed_api.access import STUDY_PREFIX, base_of, is_at_home, is_guarded, reader_scope
+from ledgerfed_api.access import STUDY_PREFIX, base_of, is_guarded, person_of
 from ledgerfed_api.condition import study_concerns
 from ledgerfed_api.problems import KeyRequiredError
 from ledgerfed_api.readers import ReaderScope
@@ -102,7 +102,7 @@ class StudyDirectory:
         for study in self.readable(request):
             if study.summary.name == name:
                 return study
-        if self.is_consortium() and reader_scope(request, self._home) is None:
+        if self.is_consortium() and person_of(request).scope is None:
             raise KeyRequiredError(STUDIES_ARE_PRIVATE)
         raise NotFoundError("there is no such study, or none that this key reads; /v1/studies lists them")
 
@@ -110,7 +110,8 @@ class StudyDirectory:
         """Return each study, and whether a request may read it; StoreError: they cannot be listed."""
         if not (self._home / FOUNDED).exists():
             return []
-        scope, at_home = reader_scope(request, self._home), is_at_home(request)
+        person = person_of(request)
+        scope, at_home = person.scope, person.sees_own
         try:
             with self._lock:
                 summaries, records = study_overview(self._home), self._book.read()

@@ -23,7 +23,10 @@ OWN: Final = {
     *(EARLIER, "names.json"),  # of earlier versions
 }
 """What a demonstration leaves in its workspace, besides the files of the database."""
-_OWN_BEGINNINGS: Final = ("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock", f".{SHOWCASE}")
+_OWN_BEGINNINGS: Final = (
+    *("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock", f".{SHOWCASE}"),
+    ".sign-in.",  # of its dashboard
+)
 
 
 def claim(directory: Path, seed: str, *, fresh: bool) -> None:

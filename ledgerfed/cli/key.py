@@ -1,20 +1,25 @@
-"""`ledgerfed key`: say whose a member's key is, and give programs keys to its forecasts."""
+"""`ledgerfed key`: say whose a member's key is, and let people and programs into its dashboard and API."""
 
 from __future__ import annotations
 
+import re
+import time
 from dataclasses import replace
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.errors import InvalidValueError
-from ledgerfed.node.runtime.storage.directory import founded, own_signer
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.node.runtime.storage.directory import founded, own_signer, require_founded, require_home
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
 from ledgerfed.tasks.products import product_in
 
-key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
+key_app = typer.Typer(
+    no_args_is_help=True, help="Show your node's key, and issue API keys and sign-in links."
+)
 _INSIDE = (
     "It reads raw sums or updates, which can show single patients: its holder is in the members' inner "
     "circle, and needs their data-sharing agreement."
@@ -23,6 +28,11 @@ _OUTSIDE = (
     "Of statistics it reads only released tables. Of any other task it reads raw sums or updates, and its "
     "holder is then in the members' inner circle."
 )
+_SIGNS = (
+    "It is a custodian's key: it also opens your risk lists, forecasts and reports, and approves or declines "
+    "studies for this site, on any table that the node can read."
+)
+_ADDRESS = re.compile(r"(?P<scheme>https?)://(?P<host>[\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?")
 _RESULTS = {FORECAST: "forecasts", RISK: "risks", NETWORK: "network"}
 """The resource of the REST API that has a member's results; a plug-in has none."""
 
@@ -47,7 +57,7 @@ def show(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: optio
 
 @key_app.command("reader")
 def reader(
-    name: Annotated[str, typer.Argument(help="What you call the program that is to read.")],
+    name: Annotated[str, typer.Argument(help="What you call the person or program that gets it.")],
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     studies: Annotated[
         list[str] | None, typer.Option("--study", help="A study that it may read; repeat it for several.")
@@ -60,6 +70,9 @@ def reader(
     ] = False,
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
+    role: Annotated[
+        str, typer.Option(help="reader, or custodian: reads everything, and answers proposals for the site.")
+    ] = "reader",
 ) -> None:
     """Issue a key for the REST API and the dashboard.
 
@@ -68,9 +81,11 @@ def reader(
     Of statistics it reads only what is released, unless you add --exact.
 
     Example: ledgerfed key reader dashboard --dir ledgerfed-node
+
+    Example: ledgerfed key reader data-office --role custodian
     """
     from ledgerfed_api.reader_scopes import chosen_scope
-    from ledgerfed_api.readers import ROOT_ONLY, admit, dismiss
+    from ledgerfed_api.readers import ROOT_ONLY, Role, admit, dismiss
 
     from ledgerfed.node.runtime.storage.member_record import remembered
     from ledgerfed.store.study_folders import consortium_home
@@ -85,6 +100,10 @@ def reader(
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
+    if role not in tuple(Role):
+        raise InvalidValueError(f"there is no role {role!r:.80}; give --role {' or '.join(Role)}")
+    if role == Role.CUSTODIAN:
+        all_studies, exact = not studies, True
     chosen = chosen_scope(directory, studies or (), is_all=all_studies)
     if chosen.scope == ROOT_ONLY:
         results = _RESULTS.get(product_in(consortium_home(directory)) or FORECAST)
@@ -98,15 +117,116 @@ def reader(
     file = founded(consortium_home(directory))
     has_no_statistics = chosen.scope == ROOT_ONLY and file is not None and file.config.task_name != STATISTICS
     scope = replace(chosen.scope, is_exact=exact or has_no_statistics)
-    key = admit(directory, name, scope)
+    key = admit(directory, name, scope, Role(role))
     lines = [
         f"{name} reads {what} with this key, which is shown only now:",
         f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{resource}',
         "In a browser, give it as the password, with any user name.",
         _INSIDE if scope.is_exact else _OUTSIDE,
     ]
+    if role == Role.CUSTODIAN:
+        lines.append(_SIGNS)
     if chosen.others:
         lines.append(f"It reads nothing of {', '.join(chosen.others)}, nor of later studies.")
     document = {"reader": name, "key": key, "studies": [*chosen.names], "all_studies": all_studies}
-    document["exact"] = scope.is_exact
+    document |= {"exact": scope.is_exact, "role": role}
     emit(document, as_json=as_json, lines=lines)
+
+
+@key_app.command("link")
+def link(
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    url: Annotated[
+        str | None,
+        typer.Option(help="The dashboard's address in your browser; by default, the node's on 127.0.0.1."),
+    ] = None,
+    revoke: Annotated[bool, typer.Option("--revoke", help="End all links and their sessions.")] = False,
+    as_json: options.AsJson = False,
+) -> None:
+    """Print a link that signs you in to the dashboard.
+
+    The browser that opens it is a custodian's, under any account: it answers proposals, and shows this site's
+    forecasts, risks and reports. The link works once.
+
+    Example: ledgerfed key link
+
+    Example: ledgerfed key link --url https://node.example:8443  # Behind a proxy
+    """
+    from ledgerfed_api.sign_ins import LINK_SECONDS, PATH, SESSION_SECONDS, issue_link, revoke_all
+
+    require_founded(directory)
+    if revoke:
+        revoke_all(directory)
+        emit(
+            {"link": None},
+            as_json=as_json,
+            lines=["All links and their sessions have ended; keys stay valid."],
+        )
+        return
+    address = _ADDRESS.fullmatch(_page_address(directory) if url is None else url)
+    if address is None:
+        raise InvalidValueError(
+            f"--url {url!r:.200} is no address of a dashboard; give scheme, host and port without a path, "
+            "such as https://node.example:8443"
+        )
+    whole = f"{address[0].removesuffix('/')}{PATH}#{issue_link(directory, time.time())}"
+    lines = [
+        whole,
+        f"Open it within {LINK_SECONDS // 60} minutes; it works once. That browser can then sign for this "
+        f"site for {SESSION_SECONDS // 3600} hours.",
+    ]
+    if address["scheme"] == "http" and address["host"] not in ("localhost", "127.0.0.1", "[::1]"):
+        lines.append("This address is not encrypted: whoever reads the traffic can sign, too. Use https.")
+    emit({"link": whole}, as_json=as_json, lines=lines)
+
+
+@key_app.command("signing")
+def signing(
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    keyless: Annotated[
+        bool | None,
+        typer.Option(
+            "--keyless/--no-keyless", help="Whether the node's account and root sign without a key."
+        ),
+    ] = None,
+    as_json: options.AsJson = False,
+) -> None:
+    """Show or set who can sign on the dashboard.
+
+    Signing without a key is off in a new directory, and on in one of an earlier release. A running node
+    follows a change at once.
+
+    Example: ledgerfed key signing --no-keyless
+    """
+    from ledgerfed_api.readers import custodians
+
+    from ledgerfed.store.keyless_signing import is_signing_keyless, set_signing
+
+    require_home(directory)
+    require_founded(directory)
+    if keyless is not None:
+        set_signing(directory, keyless=keyless)
+    is_keyless, names = is_signing_keyless(directory), custodians(directory)
+    state = (
+        "on: this account and root sign on the dashboard, and so does anybody behind a forwarder or tunnel "
+        "of theirs. `ledgerfed key signing --no-keyless` ends that."
+        if is_keyless
+        else "off: the dashboard needs the link of `ledgerfed key link`, or a custodian's key."
+    )
+    lines = [f"Signing without a key is {state}", f"Custodians' keys: {', '.join(names) or 'none'}."]
+    emit({"keyless": is_keyless, "custodians": names}, as_json=as_json, lines=lines)
+
+
+def _page_address(directory: Path) -> str:
+    """Return where the node has last served its page."""
+    from ledgerfed.cli.serve import LAST_PORT
+    from ledgerfed.store.study_folders import consortium_home
+
+    path = consortium_home(directory) / LAST_PORT
+    port = path.read_bytes().strip() if path.is_file() else b""
+    if not re.fullmatch(rb"[0-9]{1,5}", port):
+        raise NotFoundError(
+            f"{path} names no port of a dashboard; start the node with `ledgerfed up`, or give the address "
+            "of `ledgerfed serve` with --url"
+        )
+    return f"http://127.0.0.1:{int(port)}"

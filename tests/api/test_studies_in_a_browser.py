@@ -15,6 +15,7 @@ from support.federations.served_studies import (
 )
 from support.harness.api_server import online
 from support.harness.browser import browsing
+from support.harness.node_processes import called
 from support.harness.waiting import until
 from support.histories import risk_walk
 from support.risk.trial_tables import trial
@@ -138,6 +139,8 @@ def test_a_custodian_reads_five_lines_checks_a_table_and_approves(served, tmp_pa
             browser.find_element("css selector", f"#answer button[value={does}]").click()
 
         browser.show_as_wide_as(390)
+        browser.get(called("key", "link", "--url", url, "--dir", str(home), "--json").document["link"])
+        until(lambda: browser.find_elements("css selector", "#sign-out"))
         browser.get(f"{url}/studies/shifts")
         assert len(browser.find_elements("css selector", "#brief dt")) == 5
         assert browser.obstacles() == []

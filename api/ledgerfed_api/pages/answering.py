@@ -1,10 +1,9 @@
-"""A member answers a proposal in its browser. Nothing else that is served signs or changes anything.
+"""A member answers a proposal in its browser. Nothing else that is served signs anything.
 
 Rules:
 - only the page of a running node takes an answer; `ledgerfed serve` never does;
-- the request comes from the account that runs the node, which could run the command as well. Where the system
-  does not say which account asks, nobody can answer here;
-- it comes from the page's own script: it names the page's origin, and has no reader key.
+- the request's `Person` may sign;
+- it has a bearer key, or comes from the page's own script, which names the page's origin.
 
 Internal: it may change in any release.
 """
@@ -12,7 +11,6 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import Literal
 
 from fastapi import Request
@@ -20,9 +18,9 @@ from fastapi.responses import JSONResponse, Response
 from pydantic import Field
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
-from ledgerfed_api.access import is_at_home
-from ledgerfed_api.accounts import TABLES
+from ledgerfed_api.access import person_of, require_own_page
 from ledgerfed_api.pages.rendering import HEADERS
+from ledgerfed_api.person import Credential
 from ledgerfed_api.schemas import Schema
 
 Answerer = Callable[[str, str, str, str], list[str]]
@@ -39,15 +37,17 @@ class Reply(Schema):
 
 def may_answer(request: Request) -> bool:
     """Return whether whoever asks may sign for the member."""
-    is_offered = request.app.state.answer is not None and Path(TABLES[0]).exists()
-    return is_offered and is_at_home(request) and "authorization" not in request.headers
+    return request.app.state.answer is not None and person_of(request).may_sign
 
 
 def require_member(request: Request) -> None:
-    """Raise NotFoundError unless the page's own script asks for the member."""
-    if not may_answer(request) or "origin" not in request.headers:
+    """Raise NotFoundError unless somebody who may sign has meant to send the request."""
+    if person_of(request).credential is not Credential.BEARER:
+        require_own_page(request)
+    if not may_answer(request):
         raise NotFoundError(
-            "only the member answers, on its node's own page or with `ledgerfed study approve`"
+            "only the member answers: on its node's own page after signing in (`ledgerfed key link`), with a "
+            "custodian's key, or with `ledgerfed study approve`"
         )
 
 

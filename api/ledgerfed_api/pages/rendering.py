@@ -21,11 +21,12 @@ from ledgerfed.display.text import on_page
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
-from ledgerfed_api.access import STUDY_PREFIX, base_of, is_at_home, may_read, route_path
+from ledgerfed_api.access import STUDY_PREFIX, base_of, may_read, person_of, route_path
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.showcase import showcase_of
+from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
 from ledgerfed_api.study_directory import page_of
 from ledgerfed_api.view import Desk
@@ -67,13 +68,15 @@ def rendered(
     request: Request, frame: Mapping[str, Any], template: str, context: Mapping[str, Any]
 ) -> Response:
     """Return a page; `frame` is that of `Page.frame`, and `context` may replace any of its values."""
-    desk, at_home, base = request.app.state.desk, is_at_home(request), base_of(request.scope)
+    desk, person, base = request.app.state.desk, person_of(request), base_of(request.scope)
     directory, studies = desk.settings.workspace, request.app.state.studies
     is_reader, is_listed = may_read(request, directory), studies.are_listed()
     is_study_of_many = is_listed and not frame["consortium"] and frame["contract"]
     around = {
-        "at_home": at_home,
-        "own": at_home and (directory / "member.json").exists(),
+        "at_home": person.sees_own,
+        "signed_in": None if person.credential in (None, Credential.ACCOUNT) else person,
+        "has_session": person.credential is Credential.SESSION,
+        "own": person.sees_own and (directory / "member.json").exists(),
         "base": base,
         "path": route_path(request.scope),
         "overview": base + ("/overview" if is_listed else "/"),
@@ -93,6 +96,11 @@ def rendered(
     return _small(request, body, "text/html")
 
 
+def sign_in_page(request: Request) -> Response:
+    """Return the page of a sign-in link; strangers get it, so it has no frame."""
+    return _small(request, _templates().get_template("sign_in.html").render().encode(), "text/html")
+
+
 def banner(request: Request, desk: Desk, *, of_node: bool = False) -> Response:
     """Return what stands above every page."""
     concerns = banner_concerns(request, desk, of_node=of_node)
@@ -103,7 +111,7 @@ def banner(request: Request, desk: Desk, *, of_node: bool = False) -> Response:
 def banner_concerns(request: Request, desk: Desk, *, of_node: bool = False) -> tuple[Concern, ...]:
     """Return a banner's concerns; those `of_node`, which hold up every study, are all that some keys get."""
     try:
-        concerns = concerns_of(desk, at_home=is_at_home(request))
+        concerns = concerns_of(desk, at_home=person_of(request).sees_own)
     except StoreError as error:
         return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
     is_told = not of_node and may_read(request, desk.settings.workspace)
@@ -135,7 +143,7 @@ def _with_its_reason(request: Request, error: LedgerFedError) -> LedgerFedError:
     if not isinstance(error, ConfigurationError) or error.code in CATALOGUE:
         return error
     hidden = "a file of the member's cannot be read; the same address on its machine says which"
-    return StoreError(str(error) if is_at_home(request) else hidden)
+    return StoreError(str(error) if person_of(request).sees_own else hidden)
 
 
 def _problem_page(request: Request, error: LedgerFedError) -> Response:

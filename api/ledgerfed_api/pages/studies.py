@@ -21,7 +21,7 @@ from ledgerfed.node.runtime.studies.overview import Part
 from ledgerfed.node.runtime.studies.wording import proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study
-from ledgerfed_api.access import is_at_home, may_read, reader_scope
+from ledgerfed_api.access import may_read, person_of
 from ledgerfed_api.pages.answering import may_answer
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
@@ -41,7 +41,7 @@ def studies_page(request: Request, desk: Desk) -> Response:
     studies: StudyDirectory = request.app.state.studies
     home, frame = desk.settings.workspace, frame_of(None, "")
     cards = [_card(request, study) for study in studies.readable(request)]
-    is_stranger = reader_scope(request, home) is None
+    is_stranger = person_of(request).scope is None
     members: list[str] = []
     if may_read(request, home):
         file = require_founded(home)
@@ -59,7 +59,7 @@ def studies_page(request: Request, desk: Desk) -> Response:
 
 def keyed_studies_page(request: Request, desk: Desk) -> Response:
     """Return the same page; a stranger's browser asks for a key first, also where `/` needs none."""
-    if reader_scope(request, desk.settings.workspace) is None:
+    if person_of(request).scope is None:
         raise KeyRequiredError(STUDIES_ARE_PRIVATE)
     return studies_page(request, desk)
 
@@ -80,13 +80,17 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         "card": card,
         "signed": study_events(study.record, studies.names_by_address()),
         "disclosure": study_disclosure(study.record),
-        "brief": brief_of(record, at_home=is_at_home(request)) if record and record.start is None else {},
+        "brief": brief_of(record, at_home=person_of(request).is_member)
+        if record and record.start is None
+        else {},
         "settings": proposed_in_words(record, loads=may_load(record, None))
-        if record and is_at_home(request)
+        if record and person_of(request).sees_own
         else {},
         "may_answer": may_answer(request),
+        "signing_in": request.app.state.answer
+        and _command("ledgerfed key link", request, desk.settings.workspace),
         "predecessor_page": earlier and earlier.page,
-        "reports": is_at_home(request) and request.app.state.report is not None,
+        "reports": person_of(request).sees_own and request.app.state.report is not None,
         "study_page": study.page,
         "study_shown": True,
         "base": study.base or "",
@@ -118,11 +122,11 @@ def _card(request: Request, study: ListedStudy) -> dict[str, Any]:
     summary, item = study.summary, study_item(study)
     home, own = (
         consortium_home(summary.folder),
-        is_at_home(request) and (summary.folder / MEMBER_FILE).exists(),
+        person_of(request).sees_own and (summary.folder / MEMBER_FILE).exists(),
     )
     replies = ("approve {} TABLE", "decline {} --reason TEXT") if summary.part is Part.ASKED else ()
     tone = "good" if summary.state in _GOOD else "wait" if summary.state in _PENDING else "none"
-    results = _result_pages(study, own=own, at_home=is_at_home(request))
+    results = _result_pages(study, own=own, at_home=person_of(request).sees_own)
     return {
         "item": item,
         "opens": results[0][0] if results and summary.state == "finished" else item.links.page,
@@ -157,5 +161,5 @@ def _result_pages(study: ListedStudy, *, own: bool, at_home: bool = False) -> li
 def _command(words: str, request: Request, home: Path) -> str:
     """Return a command as it can be pasted; only the member is told where its directory is."""
     whole = Path(os.path.abspath(home))
-    needs_place = whole.name != _USUAL_DIRECTORY and is_at_home(request)
+    needs_place = whole.name != _USUAL_DIRECTORY and person_of(request).sees_own
     return f"{words} --dir {shlex.quote(str(whole))}" if needs_place else words

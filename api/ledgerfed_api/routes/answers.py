@@ -1,4 +1,4 @@
-"""The one route that signs: a member's answer to a proposal, from its own browser.
+"""The one route that signs: a member's answer to a proposal.
 
 Internal: it may change in any release.
 """
@@ -34,5 +34,5 @@ router = APIRouter(route_class=_OfMember, tags=["dashboard"])
     responses={200: {"content": {"application/json": _LINES}}},
 )
 def answer_study(request: Request, name: StudyName, reply: Reply) -> Response:
-    """Sign the member's answer to a proposal; only its own browser can, and only on its node's page."""
+    """Sign the member's answer to a proposal; only a custodian can, and only on its node's page."""
     return answered(request, name, reply)

@@ -29,6 +29,8 @@ SILENCE_SECONDS: Final = 15.0
 MOST: Final = 100
 """How many may listen at once."""
 _STREAM = "text/event-stream"
+_UNBUFFERED: Final = {"Cache-Control": "no-cache", "X-Accel-Buffering": "no"}
+"""Without the second header, nginx holds events back until its buffer is full."""
 
 
 class Bell:
@@ -80,7 +82,7 @@ async def listen_to_events(
     if getattr(state, "listeners", 0) >= MOST:
         raise StoreError(f"{MOST} clients listen already; try again later")
     return StreamingResponse(
-        _stream(request, desk, federation, after), media_type=_STREAM, headers={"Cache-Control": "no-cache"}
+        _stream(request, desk, federation, after), media_type=_STREAM, headers=_UNBUFFERED
     )
 
 

@@ -9,7 +9,7 @@ from fastapi.responses import Response
 
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.node.runtime.health.concerns import CHAIN_AWAY, TITLES
-from ledgerfed_api.access import is_at_home, may_read
+from ledgerfed_api.access import may_read, person_of
 from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.problems import CATALOGUE
 from ledgerfed_api.replies import JSON
@@ -85,7 +85,7 @@ def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], boo
             views = [desk.view(connection, record) for record in desk.served(connection)]
             indexes = [_index_check(view, desk.trouble()) for view in views]
             syncing = any(view.syncing() for view in views) or desk.pending() is not None
-        concerns = concerns_of(desk, at_home=is_at_home(request))
+        concerns = concerns_of(desk, at_home=person_of(request).sees_own)
         is_told = may_read(request, desk.settings.workspace)
     except StoreError as error:
         return [Check(name="database", ok=False, detail=str(error))], [], False

@@ -12,7 +12,8 @@ from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed_api.access import base_of, is_at_home, may_read, require_home, require_reader
+from ledgerfed_api.access import base_of, may_read, person_of, require_home, require_reader
+from ledgerfed_api.access import is_at_home as is_at_home  # a release had it here
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
@@ -59,7 +60,7 @@ def show_own_overview(request: Request, desk: DeskOf) -> Response:
     with _page(request, desk) as page:
         if page.frame()["consortium"]:
             raise NotFoundError("a consortium has no rounds; each of its studies has an overview")
-        context = page.overview(at_home=is_at_home(request))
+        context = page.overview(at_home=person_of(request).sees_own)
         if context["study"] is not None and context["study"].state == "finished":
             context["sections"] = page.results(request)["sections"]
         return _rendered(request, page, "overview.html", context)
@@ -81,7 +82,9 @@ def show_history(request: Request, desk: DeskOf, before: Before = None) -> Respo
     For a network these include the members' weights, and on the member's machine its learning curves.
     """
     with _page(request, desk) as page:
-        return _rendered(request, page, "history.html", page.history(before, at_home=is_at_home(request)))
+        return _rendered(
+            request, page, "history.html", page.history(before, at_home=person_of(request).sees_own)
+        )
 
 
 @router.get("/peers", summary="Page: the peer graph", **_PAGE)
@@ -161,12 +164,12 @@ def show_trail(
 
 @router.get("/report.{ending}", summary="The audit report", **_file("application/pdf", "text/html"))
 def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
-    """The audit report as of now; it takes some time, so only people at this machine can ask for it."""
+    """The audit report as of now; it takes some time, so only a custodian or the node's account can ask."""
     write = _writes_reports(request)
     if write is None:
         raise NotFoundError(
-            "reports are written here only for people at this machine, while the server follows the chain; "
-            "`ledgerfed audit report` writes one, too"
+            "reports are written here only for the node's account and whoever has signed in (`ledgerfed key "
+            "link`), while the server follows the chain; `ledgerfed audit report` writes one, too"
         )
     with _WRITING:
         body = write(ending)
@@ -177,7 +180,7 @@ def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
 
 @router.get("/forecasts", summary="Page: the member's forecasts", **_PAGE)
 def show_forecasts(request: Request, desk: DeskOf) -> Response:
-    """The member's own series; for whoever sits at the machine of its node."""
+    """The member's own series; for a custodian, or the node's account."""
     from ledgerfed_api.pages.forecasts import newest
 
     require_home(request, "forecasts")
@@ -261,7 +264,7 @@ def show_risks(
         int | None, Query(alias="round", ge=0, lt=1 << 32, description="By its model; default: the last")
     ] = None,
 ) -> Response:
-    """The member's own patients or machines, highest risk first; for whoever sits at its node's machine."""
+    """The member's own patients or machines, highest risk first; for a custodian, or the node's account."""
     require_home(request, "risks")
     refuse_plug_in_at(desk)
     context = ranked_list(
@@ -302,7 +305,7 @@ def _json(document: dict[str, Any]) -> Response:
 
 def _writes_reports(request: Request) -> Callable[[str], bytes] | None:
     """Return what writes a report of the given kind, None where nobody may ask for it."""
-    return request.app.state.report if is_at_home(request) else None
+    return request.app.state.report if person_of(request).sees_own else None
 
 
 @contextmanager

@@ -105,12 +105,11 @@ def test_a_guest_approves_in_its_browser_and_another_approver_starts_for_a_propo
     site = f"http://127.0.0.1:{port}"
     reply = {"does": "approve", "table": str(table(nodes, "guest", "coast"))}
     with httpx.Client(base_url=site, trust_env=False, timeout=120) as browser:
+        assert browser.post("/studies/guest", json=reply, headers={"Origin": site}).status_code == 404
+        page, secret = nodes.done("coast", "key", "link").split()[0].split("#")
+        assert browser.post(page, json={"secret": secret}, headers={"Origin": site}).is_success
         assert 'id="answer"' in browser.get("/studies/guest").text
-        for headers in (
-            {},
-            {"Origin": "http://other.example"},
-            {"Origin": site, "Authorization": "Bearer x"},
-        ):
+        for headers in ({}, {"Origin": "http://other.example"}):
             assert browser.post("/studies/guest", json=reply, headers=headers).status_code in (401, 404)
         missing = browser.post("/studies/guest", json=reply | {"table": "none.csv"}, headers={"Origin": site})
         assert "Nothing was signed" in missing.json()["detail"]

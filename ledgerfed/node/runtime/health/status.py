@@ -17,7 +17,7 @@ from ledgerfed.node.runtime.chain.access import chain_host
 from ledgerfed.node.runtime.health.concerns import Concern, concerns_in
 from ledgerfed.node.runtime.health.standing import NodeSight, read_sight
 from ledgerfed.node.runtime.health.weak_points import Dependencies, weak_points
-from ledgerfed.node.runtime.storage.directory import remembered, require_home
+from ledgerfed.node.runtime.storage.directory import KEY, remembered, require_home
 from ledgerfed.node.runtime.studies.overview import StudySummary, study_overview, summary_named
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
@@ -25,6 +25,7 @@ from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
+from ledgerfed.store.keyless_signing import is_signing_keyless
 from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import is_study, study_folders
@@ -107,6 +108,7 @@ def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> D
         free_bytes=disk_usage(home).free,
         is_secure=file.config.privacy is not None,
         caveats=caveats(file.config),
+        is_signing_keyless=(home / KEY).exists() and is_signing_keyless(home),
     )
 
 

@@ -39,6 +39,7 @@ class Dependencies:
     free_bytes: int
     is_secure: bool = False
     caveats: tuple[str, ...] = ()
+    is_signing_keyless: bool = False
 
 
 def weak_points(layout: Dependencies, name: Names) -> tuple[Concern, ...]:
@@ -192,6 +193,13 @@ def _directory(layout: Dependencies) -> Iterator[Concern]:
             "not-private",
             f"This directory is not private: whoever reaches its dashboard can download {public}.",
             "`ledgerfed up --private` closes it.",
+        )
+    if layout.is_signing_keyless:
+        yield Concern(
+            "keyless-signing",
+            "The dashboard signs without a key for this account and root: through a forwarder or tunnel of "
+            "theirs, anybody can approve a study.",
+            "Run `ledgerfed key signing --no-keyless`, and sign in with `ledgerfed key link`.",
         )
     if layout.free_bytes < ROOM_BYTES:
         yield Concern(

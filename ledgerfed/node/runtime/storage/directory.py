@@ -171,6 +171,7 @@ def own_signer(home: Path) -> Signer:
         NotFoundError: a node has used the directory, and its key or its password is not there.
     """
     from ledgerfed.ledger.keys import read_keystore, write_keystore
+    from ledgerfed.store.keyless_signing import is_signing_keyless, set_signing
     from ledgerfed.store.lock import locked
     from ledgerfed.store.study_folders import consortium_home
 
@@ -180,6 +181,9 @@ def own_signer(home: Path) -> Signer:
     introduce_member(home)
     with locked(home / "key.lock"):  # `invite` and `up` may both be the first
         require_key_kept(home)
+        is_new = not any((home / name).exists() for name in ("founded.json", EARLIER))  # a key may be brought
+        if is_new and is_signing_keyless(home):
+            set_signing(home, keyless=False)
         if not key.exists():
             fresh, draft = secrets.token_hex(32), home / f".{PASSWORD}"
             write_whole(draft, f"{fresh}\n".encode(), private=True)

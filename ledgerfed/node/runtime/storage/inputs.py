@@ -22,7 +22,7 @@ _FILES: Final = {
     "withdrawals": "withdrawals.json withdrawals.lock",
     "moved rounds": "moved-rounds.json moved-rounds.lock",
     "port": "port.json outer-ca.pem",
-    "site": "policy.toml policy.lock min_cell.accepted patients.lock",
+    "site": "policy.toml policy.lock min_cell.accepted patients.lock signing.keyed",
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
     "votes": "votes.json votes.lock motions.json handovers.json",
     "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",

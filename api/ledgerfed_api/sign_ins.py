@@ -1,0 +1,105 @@
+"""The operator's sign-in links, and the browser sessions that they begin.
+
+Rules:
+- a link works once, within LINK_SECONDS; its session has another secret, and lasts SESSION_SECONDS;
+- each is a file in the node's directory that is named by its secret's hash and holds the time of its end. So
+  only who can write there makes a link, and of two who open it at once only one can delete it;
+- the files are hidden, which keeps them out of backups: a restored node has nobody signed in.
+
+Times are seconds since 1970. Every function raises StoreError if the directory refuses.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import secrets
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import NotFoundError, StoreError
+from ledgerfed.files import write_whole
+from ledgerfed.store.study_folders import consortium_home
+
+PATH: Final = "/sign-in"
+LINK_SECONDS: Final = 15 * 60
+SESSION_SECONDS: Final = 12 * 3600
+_PREFIX, _LINK, _SESSION = ".sign-in.", "link", "session"
+
+
+def issue_link(directory: Path, now: float) -> str:
+    """Return the secret of a new link, and delete the links and sessions that have expired."""
+    with _home_of(directory) as home:
+        for path in home.glob(f"{_PREFIX}*"):
+            if not _is_valid(path, now):
+                _deleted(path)
+        return _issue(home, _LINK, now + LINK_SECONDS)
+
+
+def begin_session(directory: Path, link: str, now: float) -> str:
+    """Use up a link, and return its session's secret; NotFoundError: the link does not work."""
+    with _home_of(directory) as home:
+        path = _path(home, _LINK, link)
+        if not (_is_valid(path, now) and _deleted(path)):
+            raise NotFoundError(
+                "this link was used, has expired, or is another node's; `ledgerfed key link` prints a new one"
+            )
+        return _issue(home, _SESSION, now + SESSION_SECONDS)
+
+
+def is_signed_in(directory: Path, session: str, now: float) -> bool:
+    """Return whether a session with this secret has begun, and not ended."""
+    with _home_of(directory) as home:
+        return _is_valid(_path(home, _SESSION, session), now)
+
+
+def end_session(directory: Path, session: str) -> None:
+    """End a session, if there is one with this secret."""
+    with _home_of(directory) as home:
+        _deleted(_path(home, _SESSION, session))
+
+
+def revoke_all(directory: Path) -> None:
+    """End every link and every session."""
+    with _home_of(directory) as home:
+        for path in home.glob(f"{_PREFIX}*"):
+            _deleted(path)
+
+
+@contextmanager
+def _home_of(directory: Path) -> Iterator[Path]:
+    try:
+        yield consortium_home(directory)
+    except OSError as error:  # a stranger may be told, so it names no path
+        raise StoreError(
+            f"sign-ins cannot be kept in the node's directory: {error.strerror or 'its disk is full'}; the "
+            "server and `ledgerfed key link` need the same account, which can write there"
+        ) from error
+
+
+def _issue(home: Path, kind: str, end: float) -> str:
+    secret = secrets.token_urlsafe(32)
+    write_whole(_path(home, kind, secret), str(int(end)).encode())
+    return secret
+
+
+def _path(home: Path, kind: str, secret: str) -> Path:
+    return home / f"{_PREFIX}{kind}.{hashlib.sha256(secret.encode()).hexdigest()}"
+
+
+def _is_valid(path: Path, now: float) -> bool:
+    try:
+        return now < int(path.read_bytes())
+    except (FileNotFoundError, ValueError):  # a damaged one lets nobody in, and a new link replaces it
+        return False
+
+
+def _deleted(path: Path) -> bool:
+    try:
+        path.unlink()
+    except FileNotFoundError:
+        return False
+    return True
