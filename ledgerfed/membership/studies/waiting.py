@@ -25,6 +25,8 @@ from ledgerfed.protocol.hashing import to_hex
 HOUR, DAY = 3_600, 86_400
 LAPSE_SECONDS: Final = 14 * DAY
 """A proposal that cannot start lapses so long after its deadline or its newest answer."""
+TURN_SECONDS, TURN_BLOCKS = 15, 10
+"""The longer of the two is one node's turn to deploy a study, and to tell the others."""
 
 
 class Awaits(StrEnum):
@@ -136,6 +138,10 @@ class Waiting:
         charter, deadline = record.possible_charter(present), record.proposal.deadline
         if (due := record.due_charter(present, now)) is not None:
             way = None if self.own in due.members else SHOW
+            if way is None and record.is_hurried and self.own != record.proposal.author:
+                longest = len(record.invited) * _turn_seconds(record)
+                does = f"was run here; this site's node starts it in its turn, within {longest} s"
+                way = WayOut(WAYS_OUT[Awaits.START].command, does, "")
             return self._wait(Awaits.START, [record.proposal.author], takeover_time(record, present), way)
         until = deadline if charter is not None else max(deadline, _last_word(record)) + LAPSE_SECONDS
         if now >= until or record.proposal.author not in present:
@@ -220,19 +226,31 @@ def takeover_time(record: StudyRecord, present: Collection[bytes]) -> int:
     return (due if record.is_answered(present) else max(due, record.proposal.deadline)) + HOUR
 
 
-def turns_to_wait(
+def may_deploy(
     record: StudyRecord, charter: Charter, present: Collection[bytes], own: bytes, now: int
-) -> int | None:
-    """Return how many turns a member's node leaves to others before it deploys a charter that is due.
+) -> bool:
+    """Return whether a member's node deploys a charter that is due, once it `has_turn`."""
+    is_called = own == record.proposal.author or record.is_hurried or now >= takeover_time(record, present)
+    return own in charter.members and is_called
 
-    None: it deploys nothing. Two contracts would split the study, so no two nodes wait equally long.
+
+def has_turn(record: StudyRecord, own: bytes, now: int, waited: int) -> bool:
+    """Return whether a node that has `waited` so many seconds to deploy does so at this Unix time.
+
+    Two contracts would split the study. The proposer's node deploys at once, and the others leave it a turn.
+    Their turns go round by the clock, so no two share one, whenever their members ask. A node begins only in
+    the first third of its turn; the rest is for deploying, telling the others, and clocks that differ.
     """
-    if own not in charter.members:
-        return None
-    place = charter.members.index(own)
-    if record.is_hurried and place:
-        return int(now >= record.proposal.deadline or record.is_answered(present))
-    return place if not place or now >= takeover_time(record, present) else None
+    proposer, *others = record.invited
+    length = _turn_seconds(record)
+    turn, elapsed = divmod(now, length)
+    return own == proposer or (
+        waited >= length and others[turn % len(others)] == own and 3 * elapsed < length
+    )
+
+
+def _turn_seconds(record: StudyRecord) -> int:
+    return max(TURN_SECONDS, TURN_BLOCKS * record.proposal.block_millis // 1000)
 
 
 def _last_word(record: StudyRecord) -> int:

@@ -266,6 +266,24 @@ def test_a_start_that_nobody_has_heard_of_gives_way_to_the_one_in_use(sites):
     assert {sites.record(name, "visits").federation.contract for name in NAMES[:3]} == {in_use}
 
 
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize("blocks", [(7, 5, 6), (5, 6, 7), (5, 7, 6), (6, 5, 7), (6, 7, 5), (7, 6, 5)])
+def test_three_starts_that_nobody_else_holds_become_the_oldest_and_nobody_is_told_to_leave(sites, blocks):
+    proposed(sites, approvers=("north", "east", "west"))
+    names, members, refused = NAMES[:3], require_founded(sites.home("north")).addresses, []
+    oldest = min(start_at(sites, name, block) for name, block in zip(names, blocks, strict=True))
+    nodes = exchanges(sites, names, refused)
+    for node in nodes * 2:
+        node.look(members)
+    for name, own, node in [*zip(names, members, nodes, strict=False)] * 2:
+        record = sites.record(name, "visits")
+        if record.start.author(record.proposal) == own:
+            node.is_shared(record, own, members)
+        node.look(members)
+    assert {sites.record(name, "visits").federation.contract for name in names} == {oldest}
+    assert not refused
+
+
 def test_documents_that_several_members_list_are_fetched_once(sites, monkeypatch):
     record = proposed(sites, approvers=("north", "east"))
     answer_study(sites.home("west"), "visits", Stance.DECLINE)

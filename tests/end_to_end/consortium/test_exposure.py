@@ -1,6 +1,7 @@
 """A study less one with another roster is a site's own table, so nodes wait for that site or for a record."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from support.federations.consortium import QUIET
@@ -8,10 +9,16 @@ from support.federations.site_studies import PLAN, patients, risk_model, started
 from support.harness.node_processes import called
 
 from ledgerfed.audit.charter import CharterSummary, later_answers
+from ledgerfed.membership.epochs import without_place
+from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.runtime.members.leaving import approvals_needed, effect_on_studies
 from ledgerfed.node.runtime.storage.directory import remembered, require_founded
+from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.limits import SiteLimits
+from ledgerfed.node.runtime.studies.rosters import FILE, Rosters, write_rosters
+from ledgerfed.protocol.change import VACANT
 
 PAIR = {"least": 2}
 STAYING = ("north", "south", "east", "west")
@@ -117,3 +124,55 @@ def test_a_risk_model_of_a_described_outcome_waits_unless_it_has_noise(sites, ta
     risk_model(sites, "risk", table, **keywords)
     begun(sites, "risk", table)
     assert (f"figures of {cohort}" in (objection(sites, "risk") or "")) == waits
+
+
+def test_the_members_on_the_chain_count_before_any_file_has_them(sites, table, cohort):
+    table_one(sites, "later", table)
+    record = begun(sites, "later", table, sites.names[1:])
+    config, site = require_founded(record.folder).config, remembered(record.folder).site(record.folder, QUIET)
+    limits = SiteLimits(site, config, sites.address("north"))
+    assert limits(config, record.founders, False) is None
+    assert f"figures of {cohort}" in limits(config, (*record.founders[:4], VACANT), False)
+    (sites.home("north") / FILE).write_text("{")
+    assert "sends nothing until its limits can be checked" in limits(config, record.founders, False)
+
+
+def test_a_removal_says_what_follows_for_the_studies_that_it_concerns(sites, table, cohort):
+    table_one(sites, "later", table)
+    folder, home = begun(sites, "later", table, sites.names[1:]).folder, sites.home("north")
+    file = require_founded(folder)
+    (note,) = effect_on_studies(folder, file, 4)
+    assert note.endswith(
+        f"north, south, east, west must run `ledgerfed study approve later --expose {cohort}`"
+    )
+    notes = effect_on_studies(home, require_founded(home), 4)
+    assert "removed from its studies too (cohort, later)" in notes[0]
+    assert notes[-1].endswith(f"later --expose 0x{sites.address(cohort).hex()}`")
+    assert approvals_needed(folder, four := without_place(file, 4)) == ()
+    assert "study approve later --least 3" in approvals_needed(folder, without_place(four, 3))[0]
+    assert approvals_needed(home, four) is None
+
+
+def note_a_sum(home, file):
+    contract, members = file.federation.contract, file.addresses
+    write_rosters(home, {contract: Rosters(contract=contract, epoch=0, members=members, sealed=(members,))})
+
+
+def test_the_consortiums_own_study_counts_with_a_member_that_was_removed_since(sites, table, cohort):
+    table_one(sites, "later", table)
+    home = sites.home("north")
+    config = replace(require_founded(sites.record("north", "cohort").folder).config, name="root")
+    note_a_sum(home, file := replace(require_founded(home), configuration=config))
+    write_federation_file(home / FOUNDED, without_place(file, 4))
+    found = {one.earlier: one.site for one in Exposures(home).of(sites.record("north", "later"))}
+    assert found == dict.fromkeys(("root", "cohort"), f"0x{sites.address(cohort).hex()}")
+
+
+def test_a_closed_study_counts_with_its_sums_though_a_member_left_it_afterwards(sites, table, cohort):
+    table_one(sites, "closed", table)
+    record, home = begun(sites, "closed", table, sites.names[1:]), sites.home("north")
+    note_a_sum(home, require_founded(record.folder))
+    sites.done(cohort, "study", "decline", "closed")
+    StudyBook(home).close_here(record)
+    table_one(sites, "later", table, offer={"invited": STAYING})
+    assert [one.earlier for one in Exposures(home).of(sites.record("north", "later"))] == ["cohort", "closed"]

@@ -1,7 +1,8 @@
 """Every waiting study has a way out: played with the real commands, among directories without nodes.
 
-The test stands in for the nodes. It passes the signed documents on, starts a study that is due, writes the
-notes on who is away, and carries out the removals that a quorum has voted for.
+The test stands in for the nodes and the chain. It passes the signed documents on, deploys a contract for each
+node that has its turn, asks the sites' limits, writes the notes on who is away, and carries out the removals
+that a quorum has voted for.
 """
 
 import json
@@ -12,12 +13,13 @@ import tempfile
 import time
 from contextlib import suppress
 from dataclasses import asdict
+from itertools import combinations
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 from support.federations import consortium
 from support.statistics import generated_studies
 
@@ -26,13 +28,24 @@ from ledgerfed.membership.epochs import without_place
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.studies.book import SIGNED, StudyBook
 from ledgerfed.membership.studies.genesis import configuration_of
-from ledgerfed.membership.studies.waiting import DAY, HOUR, WAYS_OUT, Awaits, turns_to_wait
+from ledgerfed.membership.studies.waiting import (
+    DAY,
+    HOUR,
+    TURN_SECONDS,
+    WAYS_OUT,
+    Awaits,
+    has_turn,
+    may_deploy,
+)
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.health.standing import LedgerSummary, RosterSummary
-from ledgerfed.node.runtime.storage.directory import founded, own_signer
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.storage.directory import founded, own_signer, remembered
 from ledgerfed.node.runtime.studies import closing
 from ledgerfed.node.runtime.studies.answering import answer_study, hurry_study, invite_to_study
-from ledgerfed.node.runtime.studies.overview import Part, summary_named
+from ledgerfed.node.runtime.studies.limits import SiteLimits
+from ledgerfed.node.runtime.studies.overview import Part, study_overview, summary_named
+from ledgerfed.node.runtime.studies.rosters import Rosters, read_rosters, write_rosters
 from ledgerfed.node.runtime.studies.shrinking import Shrinking
 from ledgerfed.protocol.charter import Charter, SignedStart, Stance, Start, study_digest
 from ledgerfed.protocol.quorum import quorum
@@ -41,6 +54,9 @@ from ledgerfed.transport import Peer
 NAMES = (*consortium.NAMES, "coast")
 INVITED, STUDY = consortium.NAMES, "line"
 MEMBERS = st.sampled_from(NAMES)
+SEVERAL = (STUDY, "again", "third")
+DEPLOYING_SECONDS = 5
+"""From a node's decision to deploy until the others have its start."""
 MANUAL = Path(__file__).parents[3] / "docs" / "how-to" / "studies.md"
 
 
@@ -56,16 +72,37 @@ def proposed(tmp_path_factory):
     return sites
 
 
+@pytest.fixture(scope="module")
+def several(proposed, tmp_path_factory):
+    """South and East have each proposed the same plan again, to all five."""
+    sites = consortium.copied(proposed, tmp_path_factory.mktemp("several"))
+    options = {"plan": str(sites.root / "plan.toml")}
+    for name, study in zip(("south", "east"), SEVERAL[1:], strict=True):
+        table = sites.root / "tables" / STUDY / f"{name}.csv"
+        sites.propose(name, study, table, task="statistics", options=options)
+    sites.share()
+    return sites
+
+
 class World:
-    """A copy of the directories, with a clock and with nodes that may be away."""
+    """A copy of the directories, with a clock and with nodes that may be away.
+
+    The `chain` has each study's federation file in force, and `summed` the one of its first sum. Members have
+    `accepted` exposures, as (study, member, site).
+    """
 
     def __init__(self, proposed, root, patch):
         self.sites, self.tables = consortium.copied(proposed, root), proposed.root / "tables" / STUDY
-        self.now, self.away, self.summed, self.votes = time.time(), set(), (), {}
+        self.now, self.away, self.votes, self.said = time.time(), set(), {}, []
+        self.chain, self.summed, self.accepted, self.limits = {}, {}, set(), {}
         self.addresses = dict(zip(NAMES, founded(self.sites.home("north")).addresses, strict=True))
-        self.members = [*NAMES]
+        self.members, self.books = [*NAMES], {name: StudyBook(self.sites.home(name)) for name in NAMES}
+        self.studies = [study for study in SEVERAL if self.folder("north", study).exists()]
+        tell = CallbackReporter(self.said.append)
         self.shrinking = {
-            name: Shrinking(self.folder(name), self.addresses[name], consortium.QUIET) for name in NAMES
+            (name, study): Shrinking(self.folder(name, study), self.addresses[name], tell)
+            for name in NAMES
+            for study in self.studies
         }
         patch.setattr(time, "time", lambda: self.now)
 
@@ -73,42 +110,54 @@ class World:
     def here(self):
         return [name for name in self.members if name not in self.away]
 
-    def folder(self, name):
-        return self.sites.home(name) / "studies" / STUDY
+    def folder(self, name, study=STUDY):
+        return self.sites.home(name) / "studies" / study
 
-    def summary(self, name):
-        return summary_named(self.sites.home(name), STUDY)
+    def record(self, name, study):
+        return self.books[name].record_in(self.folder(name, study))
 
-    def approve(self, name, **fields):
-        self.sites.approve(name, STUDY, self.tables / f"{name}.csv", **fields)
+    def summary(self, name, study=STUDY):
+        return summary_named(self.sites.home(name), study)
+
+    def approve(self, name, study=STUDY, **fields):
+        self.sites.approve(name, study, self.tables / f"{name}.csv", **fields)
+
+    def objection(self, name, study):
+        """Return what the site's limits say; as in a node, they last as long as the study."""
+        folder, file = self.folder(name, study), self.chain[study]
+        if (name, study) not in self.limits:
+            site = remembered(folder).site(folder, consortium.QUIET)
+            self.limits[name, study] = SiteLimits(site, file.config, self.addresses[name])
+        return self.limits[name, study](file.config, file.addresses, study in self.summed) or ""
 
     def step(self, seconds=1):
         """Let time pass, in which the running nodes do what they do by themselves."""
         self.now += seconds
-        self._share()
-        self._start()
-        self._share()
+        for study in self.studies:
+            self._share(study)
+            if study not in self.chain:
+                self._start(study)
+                self._share(study)
         self._note()
-        for name in self._running():
-            record = self.sites.record(name, STUDY)
-            overdue = self.shrinking[name].overdue(record)
-            file = founded(record.folder)
-            gone = [one for one, at in file.places.items() if file.addresses[at] in record.leavers]
-            gone += [one for one in file.places if one not in self.members]
-            for other in (*gone, *(file.names[one.index] for one in overdue)):
-                self.vote(name, other)
-        self._note()
+        before = {**self.chain}
+        for study, file in before.items():
+            for name in self._running(study):
+                record = self.record(name, study)
+                overdue = self.shrinking[name, study].overdue(record)
+                gone = [one for one, at in file.places.items() if file.addresses[at] in record.leavers]
+                gone += [one for one in file.places if one not in self.members]
+                for other in (*gone, *(file.names[one.index] for one in overdue)):
+                    self.vote(name, other, study)
+        if before != self.chain:
+            self._note()
 
-    def vote(self, name, other):
-        file = founded(self.folder(name))
-        self.votes.setdefault(other, set()).add(name)
-        voters = [file.places[one] for one in self.votes[other] if one in file.places and one in self.here]
+    def vote(self, name, other, study=STUDY):
+        file, votes = self.chain[study], self.votes.setdefault((study, other), set())
+        votes.add(name)
+        voters = [file.places[one] for one in votes if one in file.places and one in self.here]
         if other in file.places and quorum(file.config.committee).is_met(voters):
             with suppress(ConflictError):
-                after = without_place(file, file.places[other])
-                for one in NAMES:
-                    if founded(self.folder(one)):
-                        write_federation_file(self.folder(one) / FOUNDED, after)
+                self._put_in_force(study, without_place(file, file.places[other]))
 
     def remove(self, name):
         file = founded(self.sites.home(name))
@@ -117,83 +166,141 @@ class World:
         for one in self.members:
             write_federation_file(self.sites.home(one) / FOUNDED, after)
 
-    def follow(self, name):
+    def follow(self, name, study=STUDY):
         """Run the command that a site is told; one that is asked for a first answer approves."""
-        study = self.summary(name)
-        match shlex.split(study.wait.command)[1:] if study.wait else ():
-            case ["study", "show", _] if study.part is Part.ASKED:
-                self.approve(name)
+        summary = self.summary(name, study)
+        match shlex.split(summary.wait.command)[1:] if summary.wait else ():
+            case ["study", "show", _] if summary.part is Part.ASKED:
+                self.approve(name, study)
+            case ["study", "show", _] if summary.wait.until <= self.now and study in self.chain:
+                assert summary.wait.at_deadline == "each site can close it alone"
+                closing._vote(self.books[name], self.record(name, study), "")
             case ["study", "start", _]:
-                hurry_study(self.sites.home(name), STUDY)
+                hurry_study(self.sites.home(name), study)
             case ["study", "approve", _, "--least", least]:
-                self.approve(name, least=int(least), keeps_rows=True)
+                self.approve(name, study, least=int(least), keeps_rows=True)
             case ["study", "invite", _, guest]:
-                invite_to_study(self.sites.home(name), STUDY, [guest])
+                invite_to_study(self.sites.home(name), study, [guest])
             case ["study", "close", _]:
-                closing._vote(StudyBook(self.sites.home(name)), self.sites.record(name, STUDY), "")
+                closing._vote(self.books[name], self.record(name, study), "")
             case ["remove", other, "--study", _]:
-                self.vote(name, other)
+                self.vote(name, other, study)
+            case ["status", "--study", _]:
+                exposed = re.findall(rf"`ledgerfed study approve {study} --expose (\w+)`", summary.detail)
+                assert exposed, summary.detail
+                self.approve(name, study, expose=exposed)
+                names = {f"0x{address.hex()}": one for one, address in self.addresses.items()}
+                self.accepted |= {(study, name, names.get(one, one)) for one in exposed}
             case words:
                 assert words[:2] in ((), ["study", "show"]), words
 
-    def _running(self):
-        records = {name: self.sites.record(name, STUDY) for name in self.here if founded(self.folder(name))}
-        return [name for name, record in records.items() if record.stage == "started"]
+    def _running(self, study):
+        members = (name for name in self.here if name in self.chain[study].places)
+        return [name for name in members if self.record(name, study).stage == "started"]
 
-    def _share(self):
-        found = {
-            path.name: path for name in self.here for path in (self.folder(name) / SIGNED).glob("*.json")
-        }
-        for name in self.here:
+    def _share(self, study):
+        folders = [self.folder(name, study) / SIGNED for name in self.here]
+        found = {path.name: path for folder in folders for path in folder.glob("*.json")}
+        for folder in folders:
             for path in found.values():
-                if not (self.folder(name) / SIGNED / path.name).exists():
-                    shutil.copy(path, self.folder(name) / SIGNED)
+                if not (folder / path.name).exists():
+                    shutil.copy(path, folder)
 
-    def _start(self):
-        present = [self.addresses[name] for name in self.members]
-        if any(self.sites.record(name, STUDY).start for name in NAMES):
-            return
+    def _start(self, study):
+        """Let every node deploy whose turn comes before it has heard of another's start."""
+        present, now, turns = [self.addresses[name] for name in self.members], int(self.now), []
         for name in self.here:
-            record = self.sites.record(name, STUDY)
-            charter = record.due_charter(present, int(self.now))
-            if (
-                charter
-                and turns_to_wait(record, charter, present, self.addresses[name], self.now) is not None
-            ):
-                said = {"approvals": charter.approvals, "contract": b"\7" * 20, "time": int(self.now)}
-                start = Start(proposal=record.proposal.hash(), block=9, **said)
-                digest = study_digest(record.proposal.federation, start)
-                signed = SignedStart(start, own_signer(self.sites.home(name)).sign_digest(digest))
-                StudyBook(self.sites.home(name)).add_start(record, signed)
-                names = {address: one for one, address in self.addresses.items()}
-                peers = tuple(Peer(address, name=names[address]) for address in charter.members)
-                study = self.sites.record(name, STUDY).federation
-                file = FederationFile(study, 9, bytes(32), configuration_of(charter), peers)
-                for peer in peers:
-                    write_federation_file(self.folder(peer.name) / FOUNDED, file)
-                return
+            record, own = self.record(name, study), self.addresses[name]
+            charter = record.due_charter(present, now)
+            if charter and may_deploy(record, charter, present, own, now):
+                turns.append((deploys_at(record, own, now), name, charter))
+        if not turns:
+            return
+        first, name, charter = min(turns)
+        assert [one for at, one, _ in turns if at <= first + DEPLOYING_SECONDS] == [name], "two contracts"
+        record, block = self.record(name, study), 9 + len(self.chain)
+        said = {"approvals": charter.approvals, "contract": bytes([block]) * 20, "time": now}
+        start = Start(proposal=record.proposal.hash(), block=block, **said)
+        digest = study_digest(record.proposal.federation, start)
+        signed = SignedStart(start, own_signer(self.sites.home(name)).sign_digest(digest))
+        for one in NAMES:  # a node that was away catches up before it does anything else
+            self.books[one].add_start(self.record(one, study), signed)
+        names = {address: one for one, address in self.addresses.items()}
+        peers = tuple(Peer(address, name=names[address]) for address in charter.members)
+        federation = self.record(name, study).federation
+        self._put_in_force(
+            study, FederationFile(federation, block, bytes(32), configuration_of(charter), peers)
+        )
+
+    def _put_in_force(self, study, file):
+        """Only those who are still members get an epoch's file."""
+        self.chain[study] = file
+        for name in file.places:
+            write_federation_file(self.folder(name, study) / FOUNDED, file)
 
     def _note(self):
-        for name in self.here:
-            note = {"at": int(self.now)}
-            (self.sites.home(name) / "peers.json").write_text(json.dumps(note | {"index": NAMES.index(name)}))
-            if (file := founded(self.folder(name))) is None:
-                continue
-            config = file.config
-            standing = LedgerSummary(
-                *(3, True, 0, 1, "open", 1 if self.summed else None, tuple(file.places.values())),
-                *(config.committee, quorum(config.committee).needed, config.min_updates, None, False),
-                roster=RosterSummary(config.summands, halted_by=tuple({*self.summed} - {*config.summands})),
+        rosters = {}
+        for study, file in self.chain.items():
+            contract, sealed = (
+                file.federation.contract,
+                (self.summed[study].addresses,) if study in self.summed else (),
             )
-            away = [at for one, at in file.places.items() if one not in self.here]
-            note |= {"standing": asdict(standing), "away": away, "under_way": {}}
-            (self.folder(name) / "peers.json").write_text(json.dumps(note))
+            epoch = len(file.members) - len(file.places)
+            rosters[contract] = Rosters(contract=contract, epoch=epoch, members=file.addresses, sealed=sealed)
+        for name in self.here:
+            home, note = self.sites.home(name), {"at": int(self.now)}
+            (home / "peers.json").write_text(json.dumps(note | {"index": NAMES.index(name)}))
+            if rosters != read_rosters(home):
+                write_rosters(home, rosters)
+            for study in self.chain:
+                if (self.folder(name, study) / FOUNDED).exists():
+                    (self.folder(name, study) / "peers.json").write_text(
+                        json.dumps(note | self._sight(name, study))
+                    )
+
+    def _sight(self, name, study):
+        file = self.chain[study]
+        if name not in file.places:
+            return {"is_out": True}
+        config, summed = file.config, self.summed[study].config.summands if study in self.summed else ()
+        standing = LedgerSummary(
+            *(3, True, 0, 1, "open", 1 if summed else None, tuple(file.places.values())),
+            *(config.committee, quorum(config.committee).needed, config.min_updates, None, False),
+            roster=RosterSummary(config.summands, halted_by=tuple({*summed} - {*config.summands})),
+        )
+        away = [at for one, at in file.places.items() if one not in self.here]
+        objection = (
+            self.objection(name, study) if self.record(name, study).runs_at(self.addresses[name]) else ""
+        )
+        return {"standing": asdict(standing), "away": away, "under_way": {}, "objection": objection}
 
     def seal(self):
-        """Let the first sum be made if all can send."""
-        running = self._running()
-        if running and not self.summed and not any(self.summary(name).wait for name in running):
-            self.summed = founded(self.folder(running[0])).config.summands
+        """Let the first sum of each study be made in which all can send."""
+        for study, file in self.chain.items():
+            summaries = (self.summary(name, study) for name in file.places)
+            is_due = study not in self.summed and {*file.places} <= {*self.here}
+            if is_due and all(one.state == "running" and not one.wait for one in summaries):
+                self.summed[study] = file
+                self._note()
+
+    def exposed(self):
+        """Return the sites that two sums show without consent, from the sums alone."""
+        found = set()
+        for pair in combinations(self.summed, 2):
+            first, second = ({*self.summed[study].places} for study in pair)
+            if len(first ^ second) <= 2:
+                found |= {site for site in first ^ second if not any(self._allows(one, site) for one in pair)}
+        return found
+
+    def _allows(self, study, site):
+        accepting = {name for name in NAMES if (study, name, site) in self.accepted}
+        return site in accepting or accepting >= {*self.summed[study].places} - {site}
+
+
+def deploys_at(record, own, asked):
+    """Return when a node deploys, within the time that its member is told."""
+    waits = range(len(record.invited) * TURN_SECONDS)
+    return asked + next(waited for waited in waits if has_turn(record, own, asked + waited, waited))
 
 
 @pytest.fixture
@@ -276,7 +383,7 @@ def test_status_names_a_proposer_that_is_away_and_another_node_starts_after_an_h
     assert (concern.members, "`ledgerfed study start line`" in concern.remedy) == (("north",), True)
     world.step(HOUR)
     record = world.sites.record("east", STUDY)
-    assert record.start.author(record.proposal) == world.addresses["south"]
+    assert record.start.author(record.proposal) in [world.addresses[name] for name in INVITED[1:]]
 
 
 @pytest.mark.parametrize(("least", "members"), [(3, INVITED[:3]), (None, INVITED)])
@@ -305,8 +412,86 @@ def test_a_restart_after_the_deadline_is_no_cause_for_a_removal(world):
     assert world.summary("north").members == INVITED
 
 
-def test_no_state_is_without_a_way_out(proposed):
-    seen = set()
+def test_no_two_approvers_deploy_together_whenever_they_run_start(proposed):
+    record = proposed.record("north", STUDY)
+    proposer, *others = record.invited
+    moments = [{deploys_at(record, own, asked) for asked in range(100)} for own in others]
+    for ones, twos in combinations(moments, 2):
+        assert min(abs(one - two) for one in ones for two in twos) > 2 * DEPLOYING_SECONDS
+    assert deploys_at(record, proposer, 0) + TURN_SECONDS <= min(map(min, moments))
+
+
+def all_approve(world, study):
+    for name in NAMES:
+        world.approve(name, study)
+    world.step()
+
+
+def goes(world, name, study, how):
+    if how == "leaves":
+        answer_study(world.sites.home(name), study, Stance.LEAVE)
+    elif how == "is expelled":
+        world.remove(name)
+    elif how == "is removed":
+        for voter in world.here:
+            world.vote(voter, name, study)
+    else:
+        world.away.add(name)
+        world.step()
+        world.step(15 * DAY)
+    world.step()
+
+
+WAYS_TO_GO = ["is removed", "is voted out", "is expelled", "leaves"]
+
+
+@pytest.mark.ci
+@pytest.mark.threat("Y4")
+@pytest.mark.parametrize("how", WAYS_TO_GO)
+@pytest.mark.parametrize(("whole", "shrunken"), [("again", "third"), ("third", "again")])
+def test_a_study_that_loses_a_member_waits_for_consent_whichever_started_first(
+    several, tmp_path, monkeypatch, how, whole, shrunken
+):
+    world = World(several, tmp_path, monkeypatch)
+    for study in ("again", "third"):
+        all_approve(world, study)
+    world.summed[whole] = world.chain[whole]
+    goes(world, "coast", shrunken, how)
+    world.seal()
+    assert ({*world.chain[shrunken].places}, [*world.summed]) == ({*INVITED}, [whole])
+    assert f"its difference from {whole!r} would show" in world.summary("north", shrunken).detail
+    assert ("then waits, since its difference" in str(world.said)) == (how == "is voted out")
+    for name in INVITED:
+        world.follow(name, shrunken)
+    world.step()
+    world.seal()
+    assert (shrunken in world.summed, world.exposed()) == (True, set())
+
+
+@pytest.mark.ci
+@pytest.mark.threat("Y4")
+def test_a_shrunken_study_counts_with_the_roster_of_its_sums_also_at_the_removed_site(
+    several, tmp_path, monkeypatch
+):
+    world = World(several, tmp_path, monkeypatch)
+    all_approve(world, "again")
+    goes(world, "coast", "again", "is removed")
+    world.seal()
+    for name in NAMES:
+        assert "from 'again' would show the figures of coast" in world.sites.done(
+            name, "study", "show", "third"
+        )
+    for name in INVITED[1:]:
+        world.approve(name)
+    world.step()
+    assert world.objection("north", STUDY) == ""
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("studies", [SEVERAL[:1], SEVERAL], ids=len)
+def test_no_state_is_without_a_way_out_and_none_exposes_a_site(request, studies):
+    proposed = request.getfixturevalue("several" if studies[1:] else "proposed")
+    seen, any_study = set(), st.sampled_from(studies)
 
     class Consortium(RuleBasedStateMachine):
         def __init__(self):
@@ -320,18 +505,47 @@ def test_no_state_is_without_a_way_out(proposed):
                     act()
             self.world.step()
 
-        @initialize(approvers=st.sets(st.sampled_from(INVITED[1:])), least=st.sampled_from([None, 2, 3]))
-        def most_approve(self, approvers, least):
-            for name in sorted({*INVITED[1:]} - approvers):
-                self.does(name, lambda name=name: self.world.approve(name, least=least))
+        @initialize(
+            silent=st.fixed_dictionaries(dict.fromkeys(studies, st.sets(MEMBERS, max_size=3))),
+            least=st.sampled_from([None, 2, 3]),
+        )
+        def most_approve(self, silent, least):
+            for study in studies:
+                for name in sorted({*NAMES} - silent[study]):
+                    if self.world.record(name, study).waits_for(self.world.addresses[name]):
+                        self.world.approve(name, study, least=least)
+            self.world.step()
 
-        @rule(name=MEMBERS, least=st.sampled_from([None, 2, 3, 4]))
-        def approves(self, name, least):
-            self.does(name, lambda: self.world.approve(name, least=least, keeps_rows=bool(least)))
+        @rule(name=MEMBERS, study=any_study, least=st.sampled_from([None, 2, 3, 4]))
+        def approves(self, name, study, least):
+            self.does(name, lambda: self.world.approve(name, study, least=least, keeps_rows=bool(least)))
 
-        @rule(name=st.sampled_from(NAMES[1:]))
-        def declines_or_leaves(self, name):
-            self.does(name, lambda: answer_study(self.world.sites.home(name), STUDY, Stance.DECLINE))
+        @rule(name=st.sampled_from(NAMES[1:]), study=any_study)
+        def declines_or_leaves(self, name, study):
+            self.does(name, lambda: answer_study(self.world.sites.home(name), study, Stance.DECLINE))
+
+        @rule(study=any_study, without_proposer=st.booleans())
+        def all_start_at_once(self, study, without_proposer):
+            if without_proposer:
+                self.world.away.add(NAMES[SEVERAL.index(study)])
+            for name in self.world.here:
+                with suppress(ConflictError):
+                    hurry_study(self.world.sites.home(name), study)
+            self.world.step()
+
+        @rule(name=MEMBERS, study=any_study)
+        def is_removed_from_a_study(self, name, study):
+            if study in self.world.chain:
+                goes(self.world, name, study, "is removed")
+
+        @rule(name=MEMBERS, study=any_study)
+        def follows(self, name, study):
+            if name in self.world.here:
+                self.does(name, lambda: self.world.follow(name, study))
+
+        @invariant()
+        def nobody_is_exposed(self):
+            assert not self.world.exposed()
 
         @rule(name=MEMBERS)
         def invites(self, name):
@@ -363,18 +577,24 @@ def test_no_state_is_without_a_way_out(proposed):
             world = self.world
             for turn in range(12):
                 world.step(15 * DAY if turn > 3 else 1)
-                studies = {name: world.summary(name) for name in world.here}
-                waits = {name: study.wait for name, study in studies.items() if study.wait}
-                for name, study in studies.items():
-                    assert name in waits or study.state not in ("proposed", "paused", "failed", "stopped")
-                    if study.state == "running" and name not in waits:
+                world.seal()
+                self.nobody_is_exposed()
+                found = {
+                    (name, one.name): one
+                    for name in world.here
+                    for one in study_overview(world.sites.home(name))
+                }
+                waits = {key: study.wait for key, study in found.items() if study.wait}
+                for key, study in found.items():
+                    assert key in waits or study.state not in ("proposed", "paused", "failed", "stopped")
+                    if study.state == "running" and key not in waits:
                         assert {*study.members} <= {*world.here}
                 if not waits:
                     return
                 assert all(wait.awaited and wait.until and wait.at_deadline for wait in waits.values())
                 seen.update(wait.awaits for wait in waits.values())
-                for name in waits:
-                    world.follow(name)
+                for key in waits:
+                    world.follow(*key)
             pytest.fail(f"no way out of {waits}")
 
     quick = settings(
@@ -382,7 +602,9 @@ def test_no_state_is_without_a_way_out(proposed):
         stateful_step_count=8,
         deadline=None,
         derandomize=True,
+        phases=[Phase.generate],  # shrinking eight steps takes many minutes
         suppress_health_check=list(HealthCheck),
     )
     run_state_machine_as_test(Consortium, settings=quick)
     assert len(seen) >= 4, seen
+    assert (Awaits.SITE in seen) == (len(studies) > 1)

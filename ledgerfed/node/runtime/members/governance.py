@@ -38,7 +38,7 @@ from ledgerfed.membership.tally import OBSTACLES
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.runtime.chain.access import chain_host
-from ledgerfed.node.runtime.members.leaving import effect_on_plan, studies_of
+from ledgerfed.node.runtime.members.leaving import approvals_needed, effect_on_plan, effect_on_studies
 from ledgerfed.node.runtime.members.owner import owned, require_next_epoch
 from ledgerfed.node.runtime.storage.directory import founded, require_founded, require_home
 from ledgerfed.node.runtime.storage.inputs import file_stamp
@@ -132,9 +132,7 @@ def remove_member(
                 "replace NAME`, and the next owner removes it"
             )
         effects = effect_on_plan(directory, file, motion.index, may_halt=halt)
-        if studies := ", ".join(studies_of(directory, name)):
-            paused = "one that cannot go on without it pauses, and `ledgerfed study list` says why"
-            effects = (*effects, f"{name} is then removed from its studies too ({studies}); {paused}")
+        effects = (*effects, *effect_on_studies(directory, file, motion.index))
         if leaving == owner:
             note = f"{name} is the owner; afterwards nobody is, and a quorum of the committee decides alone"
             return _vote(voter, motion, file, note, *effects)
@@ -356,7 +354,9 @@ def _vote(voter: _Voter, motion: Motion, file: FederationFile, *notes: str) -> C
     votes = next((one for one in waiting if one["id"] == label(motion)), None)
     if votes is None:
         raise ConflictError(f"the motion to {motion.words(file)} is over already")
-    weaker = _discloses_more(file, motion.applied(file))
+    after = motion.applied(file)
+    approvals = approvals_needed(directory, after) if isinstance(motion, Removal) else None
+    weaker = _discloses_more(file, after) if approvals is None else approvals
     return ChangeOutcome(votes=votes, notes=(*notes, *weaker, *unless_running(directory)))
 
 

@@ -9,15 +9,20 @@ from pathlib import Path
 
 from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.errors import ConflictError, NotFoundError
-from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.rounds.secure.cohort import has_shown
+from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import founded
+from ledgerfed.node.runtime.studies.condition import study_condition
+from ledgerfed.node.runtime.studies.exposure import effect_of_removal
+from ledgerfed.node.runtime.studies.lacking import has_sealed
 from ledgerfed.node.runtime.summing import SummingTask
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.store import open_store
+from ledgerfed.store.study_folders import is_study
 
 
 def studies_of(directory: Path, name: str) -> list[str]:
@@ -27,6 +32,38 @@ def studies_of(directory: Path, name: str) -> list[str]:
         return []
     address = file.addresses[file.places[name]]
     return [record.name for record in StudyBook(directory).read().values() if record.runs_at(address)]
+
+
+def effect_on_studies(directory: Path, file: FederationFile, index: int) -> list[str]:
+    """Return notes on the studies that lose the member at a registry index of a study or a consortium."""
+    book, name, address = StudyBook(directory), file.names[index], file.addresses[index]
+    notes = []
+    if is_study(directory):
+        records = [book.record_in(directory)]
+    else:
+        joined = (one for one in book.read().values() if one.runs_at(address))
+        records = [one for one in joined if not study_condition(one.folder).is_final]
+        if studies := ", ".join(one.name for one in records):
+            paused = "one that cannot go on without it pauses, and `ledgerfed study list` says why"
+            notes.append(f"{name} is then removed from its studies too ({studies}); {paused}")
+    for record in records:
+        if (record.folder / FOUNDED).exists() and not study_condition(record.folder).certified:
+            notes += effect_of_removal(record, [address], expels=not is_study(directory))
+    return notes
+
+
+def approvals_needed(directory: Path, after: FederationFile) -> tuple[str, ...] | None:
+    """Return a note on the approvals that do not cover a study's fewer members, if there are any.
+
+    None: approvals do not decide on the terms, since this is no study, or it has sealed a round.
+    """
+    sight = read_sight(directory)
+    if not is_study(directory) or (sight and sight.standing and has_sealed(sight.standing)):
+        return None
+    record, staying = StudyBook(directory).record_in(directory), len(after.places)
+    keen = [name for name, at in after.places.items() if record.fewest(after.addresses[at]) > staying]
+    command = f"ledgerfed study approve {record.name} --least {staying}"
+    return (f"to go on with {staying} members, each of {', '.join(keen)} must run `{command}`",) * bool(keen)
 
 
 def effect_on_plan(directory: Path, file: FederationFile, index: int, *, may_halt: bool) -> tuple[str, ...]:

@@ -1,10 +1,10 @@
 """A running node's part in agreeing on studies. It has a thread of its own, so no training delays it.
 
 Rules:
-- the proposer's node deploys a study once its charter is due. Another approver's does when its member says
-  so, or in its turn once the proposer's has not for an hour (`studies.waiting`);
+- the proposer's node deploys a study once its charter is due. Another approver's does in its turn, if its
+  member says so or the proposer's has not for an hour (`studies.waiting`);
 - a node declines what is against its site's policy, and starts no such study of its own;
-- a node takes a study up only if its member has approved it here;
+- a node takes a study up only if its member has approved it here, and after a look at all rosters;
 - a study that is closed gets its final bundle;
 - what fails for one study is told, tried again after a pause, and holds up no other.
 """
@@ -23,7 +23,7 @@ from ledgerfed.ledger.rpc import pausing_by
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
-from ledgerfed.membership.studies.waiting import turns_to_wait
+from ledgerfed.membership.studies.waiting import has_turn, may_deploy
 from ledgerfed.node.runtime.control import Stopped
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
@@ -32,6 +32,7 @@ from ledgerfed.node.runtime.studies.deploying import deploy_study, take_up
 from ledgerfed.node.runtime.studies.exchange import StudyExchange
 from ledgerfed.node.runtime.studies.final_bundle import FinalBundles
 from ledgerfed.node.runtime.studies.restored import may_start
+from ledgerfed.node.runtime.studies.roster_watch import RosterWatch
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.charter import Charter, Stance
 from ledgerfed.protocol.hashing import to_hex
@@ -39,8 +40,6 @@ from ledgerfed.store.study_folders import study_held
 
 POLL_SECONDS: Final = 0.5
 FIRST_RETRY, LONGEST_RETRY = 0.5, 60.0
-TURN_SECONDS, TURN_BLOCKS = 15.0, 10
-"""The longer of the two is one node's turn to deploy a study, and to tell the others."""
 _SAID: Final = {
     Stance.APPROVE: "approves",
     Stance.DECLINE: "declines",
@@ -54,12 +53,15 @@ def agreement_duty(running: Running) -> Iterator[DutyStep]:
     """Exchange the studies' documents, start those that are due, and take up those that it has approved."""
     agreement = _Agreement(running)
     thread = threading.Thread(target=agreement.run, name="study agreement", daemon=True)
+    watch = threading.Thread(target=agreement.rosters.run, name="study rosters", daemon=True)
     thread.start()
+    watch.start()
     try:
         yield agreement.note_members
     finally:
         agreement.over.set()
         thread.join()
+        watch.join(POLL_SECONDS)  # it only reads the chain, which may hang
         agreement.bundles.join()
 
 
@@ -70,6 +72,7 @@ class _Agreement:
         self._control = replace(running.control, stop=self.over)
         self._book = StudyBook(running.home)
         self.bundles = FinalBundles(running.setup.rpc, self._control)
+        self.rosters = RosterWatch(running.home, running.setup.rpc, self._control)
         self._exchange = StudyExchange(
             self._book,
             running.transport,
@@ -139,6 +142,7 @@ class _Agreement:
         if is_own and not self._exchange.is_shared(record, self._me, self._present):
             return
         if (folder / JOINED).exists():
+            self.rosters.look()
             with suppress(BlockingIOError), study_held(folder, wait=False):
                 if self._has_part(self._book.record_in(folder)):  # it may have been erased since the poll
                     take_up(self._running, record)
@@ -151,12 +155,11 @@ class _Agreement:
 
     def _has_turn(self, record: StudyRecord, charter: Charter | None) -> bool:
         now = int(time.time())
-        turns = None if charter is None else turns_to_wait(record, charter, self._present, self._me, now)
-        if turns is None:
+        if charter is None or not may_deploy(record, charter, self._present, self._me, now):
             self._due_since.pop(record.name, None)
             return False
-        turn = max(TURN_SECONDS, TURN_BLOCKS * record.proposal.block_millis / 1000)
-        return time.monotonic() >= self._due_since.setdefault(record.name, time.monotonic()) + turns * turn
+        waited = time.monotonic() - self._due_since.setdefault(record.name, time.monotonic())
+        return has_turn(record, self._me, now, int(waited))
 
     def _may_start(self, record: StudyRecord, charter: Charter) -> bool:
         caught_up = self._exchange.caught_up()
@@ -187,7 +190,7 @@ class _Agreement:
             why = f": {answer.reason}" if answer.reason else ""
             who = self._name(answer.author)
             tell("answered", f"{who} {_SAID[answer.stance]} {name!r}{why}", member=who, stance=answer.stance)
-        if before is not None and record.stage is before.stage:
+        if before is not None and (record.stage, record.start) == (before.stage, before.start):
             return
         if record.stage is Stage.STARTED and record.start is not None:
             members, contract = [*map(self._name, record.founders)], to_hex(record.start.start.contract)

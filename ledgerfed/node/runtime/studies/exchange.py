@@ -5,7 +5,8 @@ Rules:
   It fetches no state of a study twice, and does not hurry to publish one that another member has published;
 - a document counts by its author's signature, whoever brings it;
 - a start counts for its author once another member holds it. Until then it gives way to one that is in use,
-  or is older: a node that was away cannot split the study with a contract that nobody has heard of;
+  or else to the oldest: a node that was away cannot split the study with a contract that nobody has heard of.
+  A second start that may still give way is no fault;
 - a proposal counts if all whom it names are, or were, members; and of one proposer, MOST_OPEN that have not
   started or been withdrawn;
 - of one proposer's studies that this site has not approved, it keeps MOST_KEPT, with MOST_SETTINGS together;
@@ -24,10 +25,11 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError, VerificationError, WaitTimeoutError
+from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.repeating import Repeater
-from ledgerfed.node.runtime.storage.directory import JOINED
+from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
 from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.federation import Federation
@@ -125,20 +127,28 @@ class StudyExchange:
             return False
         self._turn += 1
         asked = heard[self._turn % len(heard)]
+        ours, theirs = record.start, self._start_at(asked, record)
+        if theirs is None or theirs.start == ours.start:
+            return theirs is not None
+        held = {members[index]: self._start_at(index, record) for index in heard if index != asked}
+        starts = {holder: one for holder, one in (held | {members[asked]: theirs, own: ours}).items() if one}
+        in_use = [one for holder, one in starts.items() if one.author(record.proposal) != holder]
+        if (first := min(in_use or starts.values(), key=_age)).start != ours.start:
+            self._book.add_start(self._book.drop_start(record), first)
+        return False
+
+    def _start_at(self, member: int, record: StudyRecord) -> SignedStart | None:
+        """Return the start that a member holds; None also if it does not answer, or not soundly."""
         try:
-            data = self._transport.request(asked, DOSSIER, record.proposal.hash(), self._index)
-            theirs = _Dossier.from_bytes(data).start if data else None
-            if theirs is not None and theirs.start != record.start.start:
-                theirs.require_authentic(record.signed)
-                is_in_use = theirs.author(record.proposal) != members[asked]
-                if is_in_use or _age(theirs) < _age(record.start):
-                    self._book.add_start(self._book.drop_start(record), theirs)
+            data = self._transport.request(member, DOSSIER, record.proposal.hash(), self._index)
+            if (start := _Dossier.from_bytes(data).start if data else None) is not None:
+                start.require_authentic(record.signed)
         except WaitTimeoutError:
-            return False
+            return None
         except _REFUSED as error:
-            self._refuse(asked, error)
-            return False
-        return theirs is not None and theirs.start == record.start.start
+            self._refuse(member, error)
+            return None
+        return start
 
     def _take_stock(self) -> list[StudyRecord]:
         records = [*self._book.read().values()]
@@ -174,7 +184,7 @@ class StudyExchange:
                 data = self._transport.request(sender, DOSSIER, holding.proposal, self._index)
                 try:
                     if data:  # a node that has just started again has none yet, and sends a new inventory
-                        self._keep(_Dossier.from_bytes(data))
+                        self._keep(_Dossier.from_bytes(data), sender)
                 except _REFUSED as error:
                     self._refuse(sender, error)
                 self._take_stock()
@@ -190,7 +200,7 @@ class StudyExchange:
             self._refusals[sender] += 1
             self._on_refused(sender, InvalidValueError(said))
 
-    def _keep(self, dossier: _Dossier) -> None:
+    def _keep(self, dossier: _Dossier, sender: int) -> None:
         book, proposal = self._book, dossier.signed.proposal
         if (held := self._held.get(proposal.hash())) is not None:
             folder = held[1].folder
@@ -207,8 +217,18 @@ class StudyExchange:
                 with suppress(ConflictError):  # its author has said too much, which must not silence others
                     book.add_answer(record, answer)
                     record = replace(record, answers=(*record.answers, answer))
-        if dossier.start is not None:
+        if dossier.start is not None and not self._may_heal(before, dossier.start, sender):
             book.add_start(before, dossier.start)  # only a withdrawal that was known before counts against it
+
+    def _may_heal(self, record: StudyRecord, theirs: SignedStart, sender: int) -> bool:
+        """Return whether two members have signed a start each, and this one or the sender can give way."""
+        if record.start is None or record.start.start == theirs.start:
+            return False
+        theirs.require_authentic(record.signed)
+        addresses = dict(enumerate(require_founded(self._book.home).addresses))
+        first, second = record.start.author(record.proposal), theirs.author(record.proposal)
+        is_unused = first == addresses.get(self._index) and not (record.folder / FOUNDED).exists()
+        return first != second and (is_unused or second == addresses.get(sender))
 
     def _require_welcome(self, dossier: _Dossier) -> None:
         proposal = dossier.signed.proposal

@@ -82,7 +82,7 @@ class SiteLimits:
             record = self._study()
             self._record(config, record)
             objections = [*self._objections(config, members, record)]
-            others = [*self._withdrawn(), *map(str, () if has_begun else self._exposed(record))]
+            others = [*self._withdrawn(), *map(str, () if has_begun else self._exposed(record, members))]
             if not objections and not has_begun and self._awaits_notice(config):
                 return min_cell.HELD
         except LedgerFedError as error:
@@ -117,9 +117,9 @@ class SiteLimits:
             return False
         return min_cell.is_awaited(self._home, self._read_policy(), site_studies(self._home, self._address))
 
-    def _exposed(self, record: StudyRecord | None) -> list[Exposure]:
-        if record is not None and (seen := [*self._book.read().values()]) != self._found[0]:
-            self._found = seen, self._exposures.of(record)
+    def _exposed(self, record: StudyRecord | None, members: tuple[bytes, ...]) -> list[Exposure]:
+        if record is not None and (seen := (record, members, self._exposures.stamp())) != self._found[0]:
+            self._found = seen, self._exposures.among(record, members)
         return self._found[1]
 
     def _withdrawn(self) -> list[str]:

@@ -4,7 +4,7 @@ Rules:
 - it votes to remove those who have left the study or the consortium (`membership.studies.departures`);
 - once the first sum has waited past its deadline, it votes to remove those who hold it up, if every other
   approval allows so few members. It must have missed them for ten minutes itself, so that a restart is no
-  cause, and takes the vote back if they return;
+  cause, and takes the vote back if they return. The vote is no consent to exposing them, and says so;
 - until a round is sealed, the member has accepted the terms of a study with the fewest members of its
   approval, which it was shown. Later changes need `terms accept`, since two rosters show a difference;
 - a plan that is complete has no more epochs but those that members ask for.
@@ -28,6 +28,7 @@ from ledgerfed.membership.studies.waiting import Awaits, Waiting
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.studies.exposure import effect_of_removal
 from ledgerfed.node.runtime.studies.lacking import lack_of
 from ledgerfed.store.study_folders import consortium_home
 
@@ -41,6 +42,7 @@ class Shrinking:
         self._folder, self._own, self._tell = folder, own, tell
         self._box, self._cast = BallotBox(folder), tuple[Removal, ...]()
         self._missed_since: dict[bytes, float] = {}
+        self._told: tuple[bytes, ...] = ()
 
     def vote(self, removals: tuple[Removal, ...]) -> None:
         """Vote for these removals, and no longer for the others that this node has chosen by itself."""
@@ -62,9 +64,10 @@ class Shrinking:
         file = read_federation_file(self._folder / FOUNDED)
         places = [file.addresses.index(one) for one in lack.absent]
         names = ", ".join(file.names[index] for index in places)
-        self._tell.once(
-            "note", f"the first sum has waited past its deadline; this node votes to remove {names}"
-        )
+        if lack.absent != self._told:
+            said = f"the first sum has waited past its deadline; this node votes to remove {names}"
+            self._tell.once("note", "; ".join([said, *effect_of_removal(record, lack.absent)]))
+            self._told = lack.absent
         return tuple(map(Removal, places))
 
     def _patience(self) -> list[float]:
