@@ -2944,6 +2944,11 @@ class Regressed:
         self.bins, self.k = 0, (self.effects == "random") * (1 + (self.family == "gaussian"))
         self.context, self.t, self.is_exact, self.events = [], 0, False, None
         self.dispersion = self.scale = self.mean_weight = FINE
+        self.has_cross = "rules" in plan and plan["min_cell"] > 1
+        indicators = [term["is_indicator"] for term in self.terms[self.has_intercept :]]
+        self.numeric = [
+            j for j, one in enumerate([*indicators, self.family in ("binomial", "cox")]) if not one
+        ]
         table.update(family=self.family, terms=self.names, sums=0, matrices=0)
 
     @property
@@ -3063,7 +3068,30 @@ class Regressed:
         else:
             found = yield from Closing(self).steps()
             found["influence"] = [*map(str, self.context + self.influence())]
+            yield from self.open_cross()
         self.table.update({"covariance": self.covariance()} | found)
+
+    def open_cross(self):
+        if not self.has_cross:
+            return
+        s = self.d - self.has_intercept
+        cuts, binary = [0] * (s + 1), [True] * (s + 1)
+        for j, others, total in zip(self.numeric, *self.of_values, strict=True):
+            binary[j] = others < self.plan["min_cell"]
+            cuts[j] = total // self.n if binary[j] else -FINE
+        terms = [j for j in range(s) if binary[j]]
+        b, has_events = len(terms), binary[s] or self.family == "poisson"
+        if b > 1 or (b == s == 1 and has_events) or any(binary[j] for j in self.numeric):
+            t = triangular(b + 1)
+            counts = spread("count", t + has_events * (t if b == s else b + 1))
+            (found,) = yield from self.ask("cross", [counts], shifted(cuts + [j * FINE for j in terms]))
+            is_binary = binary[s] and self.family != "cox"
+            self.table["cross"] = {
+                "terms": terms,
+                "rows": found[:t],
+                "events": found[t:],
+                "is_binary": is_binary,
+            }
 
     def weigh_by_propensity(self):
         model = self.analysis["propensity"]
@@ -3071,6 +3099,7 @@ class Regressed:
         fit = Regressed(self.plan, model, table, "propensity-")
         try:
             yield from fit.fit()
+            yield from fit.open_cross()
         except Ended as end:
             table.update(status=end.args[0], about=end.args[1])
         self.table.update(sums=table["sums"], matrices=table["matrices"])
@@ -3151,7 +3180,10 @@ class Regressed:
         quantities = [*first, *(spread("count", size) for size in counts), ("real", 2, 2)]
         if "propensity" in analysis:
             quantities.append(spread("real", 6 * len(analysis["propensity"]["terms"]) - 2))
-        values = yield from self.ask("first", quantities, numbers)
+        size = len(self.numeric) * self.has_cross
+        of_values = [spread(kind, size) for kind in ("count", "real") if size]
+        values = yield from self.ask("first", quantities + of_values, numbers)
+        values, self.of_values = values[: len(quantities)], values[len(quantities) :] or ([], [])
         (*cells, n, left_out), (m, idle, capped, *self.estimates), (w, o), *balance = values[len(first) :]
         ends_if(min(*cells, n, left_out, m, idle, capped, *self.estimates) < 0, "inconsistent")
         ends_if(m > 1024 or any(k > m for k in self.estimates), "inconsistent")

@@ -63,6 +63,8 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "observed and expected events by group, for the log-rank test stratified by member"
     if any(fit.family != COX and fit.methods.site_effects is None for fit in plan.regressions):
         yield "derivatives with this site's own intercept, to compare a fit with that within sites"
+    if plan.regressions and plan.rules is not None and plan.min_cell > 1:
+        yield "the rows and events in each pair of a model's two-valued terms, to find small cells"
     if any(one.heterogeneity or one.cov_type == CLUSTER for one in methods):
         yield "squares of this site's own estimate or gradient, for heterogeneity and errors by site"
     if any(one.site_effects == RANDOM for one in methods):

@@ -19,6 +19,7 @@ from typing import Any, Final
 from ledgerfed.audit.results import study_curves, study_describe, study_fits, study_methods, study_survival
 from ledgerfed.audit.results.study_curves import LogRank
 from ledgerfed.audit.results.study_differences import with_differences
+from ledgerfed.audit.results.study_guards import why_withheld
 from ledgerfed.audit.results.study_parts import Part, flow_of
 from ledgerfed.audit.results.study_words import Row, problem_of
 from ledgerfed.audit.results.value import RUNNING
@@ -155,6 +156,8 @@ def shown_table(
             shown = replace(shown, rows=tuple(study_curves.merged(shown.rows, analysis)), all_bins=shown.rows)
         return replace(shown, parts=parts, stratified_logrank=study_curves.log_rank(table["stratified"]))
     notes = (*shown.notes, *study_methods.notes(analysis, table, plan))
+    if why := why_withheld(analysis, table, plan):
+        notes = (*notes, f"a release withholds this model, because {why}")
     return replace(shown, notes=notes, parts=(*shown.parts, *study_methods.parts(analysis, table)))
 
 

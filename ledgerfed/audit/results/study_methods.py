@@ -12,6 +12,7 @@ from typing import Final
 
 from ledgerfed.audit.results.study_curves import chi_square_tail
 from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_guards import cells_by_arm
 from ledgerfed.audit.results.study_parts import Counter, Part, exactly
 from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure
 from ledgerfed.display.numbers import readable
@@ -91,8 +92,9 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = ex
             f"after weighting, the groups still differ by more than {_IMBALANCE} SD in {', '.join(left)}"
         ] * bool(left)
         if table["propensity"]["status"] == "separation":
+            term = table["propensity"]["about"] if shown is exactly else "a term"
             yield (
-                f"{table['propensity']['about']} predicts the treatment perfectly, so some rows have no "
+                f"{term} predicts the treatment perfectly, so some rows have no "
                 "counterpart in the other group; merge its levels, or narrow the subset"
             )
         elif table["propensity"]["status"] != "done":
@@ -103,8 +105,9 @@ def released_balance(part: Part, table: Table, shown: Counter) -> Part:
     """Return the differences with two decimals, and none of a term with a small cell in either group."""
     totals, width = [*map(float, table["balance"])], len(part.rows)
     arms, rows = (totals[: len(totals) // 2], totals[len(totals) // 2 :]), list[Row]()
+    counted = cells_by_arm(table["propensity"])
     for j, (term, *differences) in enumerate(part.rows):
-        cells: list[float] = []
+        cells: list[float] = [*counted.get(j, ())]
         for count, _, *sums in arms:
             first, second, _ = sums[j::width]
             if abs(second - first) < 1e-6:  # all are 0 or 1

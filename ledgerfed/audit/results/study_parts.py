@@ -36,17 +36,15 @@ def exactly(count: int) -> int:
     return count
 
 
-def flow_of(analysis: Analysis, table: Table, shown: Counter = exactly) -> Part:
+def flow_of(analysis: Analysis, table: Table) -> Part:
     """Return how many rows each filter removes, and then the want of a value."""
-    return Part(
-        FLOW, "Flow of patients", ("step", "removed", "remaining"), tuple(_steps(analysis, table, shown))
-    )
+    return Part(FLOW, "Flow of patients", ("step", "removed", "remaining"), tuple(_steps(analysis, table)))
 
 
-def _steps(analysis: Analysis, table: Table, shown: Counter) -> Iterator[Row]:
+def _steps(analysis: Analysis, table: Table) -> Iterator[Row]:
     removed = [*table.get("removed", ()), table["left_out"]]
     remaining = table["rows"] + sum(removed)
-    yield "all rows", 0, shown(remaining)
+    yield "all rows", 0, remaining
     for step, rows in zip((*analysis.subset, "complete rows"), removed, strict=True):
         remaining -= rows
-        yield step, shown(rows), shown(remaining)
+        yield step, rows, remaining

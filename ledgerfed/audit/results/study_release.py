@@ -5,7 +5,8 @@ The rules are those of output checking in trusted research environments:
 - margins and percentages follow from the rounded cells;
 - a curve is computed again from its rounded cumulative counts. Its log-rank tests stay exact, and its
   medians keep three digits;
-- a model has no covariance matrix and no pull. It is withheld if one of its guards or cells is small;
+- a model has no covariance matrix and no pull. It is withheld if it has a small cell (`study_guards`);
+- a model that is withheld and one that fails for its rows read alike, and name no term or level;
 - a released result holds nothing of the exact one that it does not show.
 
 Internal: it may change in any release.
@@ -19,13 +20,20 @@ from typing import Final
 from ledgerfed.audit.results import study_describe, study_fits, study_methods
 from ledgerfed.audit.results.study import Shown, on_neighbours
 from ledgerfed.audit.results.study_differences import with_differences
-from ledgerfed.audit.results.study_parts import FLOW, flow_of
-from ledgerfed.audit.results.study_release_counts import Rule, released_curves, released_table_one
+from ledgerfed.audit.results.study_guards import why_withheld
+from ledgerfed.audit.results.study_parts import FLOW
+from ledgerfed.audit.results.study_release_counts import (
+    Rule,
+    released_curves,
+    released_flow,
+    released_table_one,
+)
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
 
 WITHHELD: Final = "withheld"
 _OF_FEW_ROWS: Final = ("too-few", "too-many-columns")
+_OF_A_TERM: Final = ("too-few", "collinear", "separation", "no-convergence")
 
 
 def released(shown: Shown) -> Shown:
@@ -37,41 +45,39 @@ def released(shown: Shown) -> Shown:
     rule = Rule(plan.min_cell, plan.round_to or ROUND_TO)
     bare = replace(shown, rows=(), notes=(), table={}, logrank=None, pulls={}, unexplained=None)
     bare = replace(bare, stratified_logrank=None, parts=(), is_released=True)
+    if _is_withheld(shown, plan):
+        why = f"it has no estimate, or a cell may have fewer rows than min_cell = {rule.min_cell}"
+        return _withheld(bare, f"{why}; members find the cause and the remedy in the exact result")
     if shown.status in _OF_FEW_ROWS:
         return replace(bare, problem="too few rows or events for this analysis; its members see which")
     if shown.status == RUNNING or shown.problem is not None:
         return bare
-    if why := _why_withheld(shown, rule):
-        return replace(bare, status=WITHHELD, problem=f"it is not released, because {why}")
+    if (rows := rule.count(shown.table["rows"])) is None:
+        return _withheld(bare, f"it has fewer rows than min_cell = {rule.min_cell}; add rows")
     found = _with_figures(bare, shown, plan, rule)
     if not found.rows:
         why = f"no group has enough rows for min_cell = {rule.min_cell}; merge groups, or add rows"
-        return replace(bare, status=WITHHELD, problem=f"it is not released, because {why}")
+        return _withheld(bare, why)
     left_out = rule.count(shown.table["left_out"])
     incomplete = [f"about {left_out:,} incomplete rows were left out"] if left_out else []
     notes = (*incomplete, *found.notes, *on_neighbours(shown.neighbours))
-    flow = [flow_of(shown.analysis, shown.table, rule.count)] if shown.analysis and shown.part(FLOW) else []
+    rows = found.table["rows"] if isinstance(shown.analysis, Describe) else rows
+    flow = [released_flow(part, rows, rule) for part in shown.parts if part.name == FLOW]
     return replace(
         found, table={**found.table, "left_out": left_out}, notes=notes, parts=(*flow, *found.parts)
     )
 
 
-def _why_withheld(shown: Shown, rule: Rule) -> str | None:
-    if rule.count(shown.table["rows"]) is None:
-        return f"it has fewer rows than min_cell = {rule.min_cell}; add rows"
-    fit = shown.analysis
-    names = (*fit.guards, *fit.cross_table) if isinstance(fit, Regression) else ()
-    cells = [*zip(names, shown.table.get("cells", ()), strict=False)]
-    if isinstance(fit, Regression) and fit.propensity is not None:  # its balance table has means by arm
-        cells += zip(
-            fit.propensity.guards + fit.propensity.cross_table,
-            shown.table["propensity"]["cells"],
-            strict=True,
-        )
-    for name, rows in cells:
-        if rule.count(rows) is None:
-            return f"there are fewer {name} than min_cell = {rule.min_cell}; merge levels, or drop the term"
-    return None
+def _withheld(bare: Shown, why: str) -> Shown:
+    return replace(bare, status=WITHHELD, problem=f"it is not released, because {why}")
+
+
+def _is_withheld(shown: Shown, plan: AnalysisPlan) -> bool:
+    if not isinstance(shown.analysis, Regression) or plan.min_cell <= 1:
+        return False
+    if not shown.rows:
+        return shown.status in _OF_A_TERM
+    return why_withheld(shown.analysis, shown.table, plan) is not None
 
 
 def _with_figures(bare: Shown, exact: Shown, plan: AnalysisPlan, rule: Rule) -> Shown:

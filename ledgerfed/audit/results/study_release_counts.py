@@ -1,8 +1,9 @@
-"""Redacts and rounds the counts of Table 1 and of survival curves, for `study_release`.
+"""Redacts and rounds the counts of Table 1, of survival curves and of flows, for `study_release`.
 
 Rules:
-- if a group's size and its rounded cells leave only one value for its redacted cells, the smallest other
-  cell is redacted too;
+- no redacted count follows from the other counts. Where it would, a size or a column's largest cell is
+  rounded down instead of up. Other rows give that table by plain rounding, so knowing the rule is no help;
+- the rows that remain in a flow of patients are sums of its rounded counts;
 - a mean, an SD and quartiles need `min_cell` rows outside the fullest bin. With three bins or fewer they give
   the counts away, so then each needs so many. They are rounded to the SD's third digit;
 - a curve's size and cumulative counts go to the middle of steps that are wider than `min_cell`, and 0 stays
@@ -65,12 +66,15 @@ class Rule:
 
 def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     """Return Table 1 in the rows of the `exact` one."""
-    sizes = [*map(rule.count, exact.table["groups"][:-1])]
     columns = [column for column in exact.table["columns"] if not column["withheld"]]
-    by_group = [_cells_of_group(columns, place, size, rule) for place, size in enumerate(sizes)]
+    groups = [
+        released_group(size, [cells_of(column, place) for column in columns], rule)
+        for place, size in enumerate(exact.table["groups"][:-1])
+    ]
+    sizes = [size for size, _ in groups]
     rows: list[Row] = []
     for at, (_, records) in enumerate(groupby(exact.records(), lambda row: row["column"])):
-        rows += _rows_of_column(columns[at], [*records], [cells[at] for cells in by_group], rule)
+        rows += _rows_of_column(columns[at], [*records], [cells[at] for _, cells in groups], rule)
     if (whole := _margin(sizes)) is None:
         return bare
     notes = [
@@ -83,29 +87,42 @@ def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     return replace(bare, rows=tuple(rows), table=table, notes=tuple(filter(None, notes)))
 
 
-def _cells_of_group(
-    columns: Sequence[Mapping[str, Any]], place: int, size: Count, rule: Rule
-) -> list[list[Count]]:
-    """Return for each column its levels' counts, or the one of its numbers, and then its missing values."""
-    found = []
-    for column in columns:
-        counts = [sum(column["counts"][place])] if "mean" in column else column["counts"][place]
-        found.append([*map(rule.count, [*counts, column["missing"][place]])])
-    if size is None:
-        return found
-    fewest = max([rule.between(size)[0], *(_ends(cells, rule)[0] for cells in found)])
-    for cells in found:
-        visible = [cell for cell in cells if cell is not None]
-        most = (len(cells) - len(visible)) * (rule.min_cell - 1)
-        if visible and 0 < most <= fewest - _ends(cells, rule)[1]:
-            cells[cells.index(min(visible))] = None
-    return found
+def cells_of(column: Mapping[str, Any], place: int) -> list[int]:
+    """Return a group's count of each level, or the one of its numbers, and then its missing values."""
+    counts = column["counts"][place]
+    return [*([sum(counts)] if "mean" in column else counts), column["missing"][place]]
+
+
+def released_group(
+    size: int, columns: Sequence[Sequence[int]], rule: Rule
+) -> tuple[Count, list[list[Count]]]:
+    """Return a group's size and its columns' cells, each of which add up to that size.
+
+    A redacted cell can follow from the others only if they all leave one possible size.
+    """
+    found = [[*map(rule.count, cells)] for cells in ([size], *columns)]
+    while any(None in cells for cells in found):
+        lows, highs = zip(*(_ends(cells, rule) for cells in found), strict=True)
+        if max(lows) != min(highs):
+            break
+        for cells in (cells for cells, low in zip(found, lows, strict=True) if low == max(lows)):
+            largest = max(filter(None, cells))
+            cells[cells.index(largest)] = rule.count(rule.between(largest)[0] - 1)
+    return found[0][0], found[1:]
 
 
 def _ends(cells: Iterable[Count], rule: Rule) -> tuple[int, int]:
-    """Return the least and the greatest sum of the cells that are not redacted."""
-    ends = [rule.between(cell) for cell in cells if cell is not None]
+    """Return the least and the greatest sum behind released cells."""
+    ends = [(0, rule.min_cell - 1) if cell is None else rule.between(cell) for cell in cells]
     return sum(low for low, _ in ends), sum(high for _, high in ends)
+
+
+def released_flow(exact: Part, rows: int, rule: Rule) -> Part:
+    """Return a flow of patients that ends with the released number of `rows`."""
+    steps = exact.records()
+    removed = [0, *(rule.count(step["removed"]) for step in steps[1:])]
+    remaining = (rows + (_margin(removed[at + 1 :]) or 0) for at in range(len(steps)))
+    return replace(exact, rows=tuple(zip((step["step"] for step in steps), removed, remaining, strict=True)))
 
 
 def _margin(cells: Iterable[Count]) -> Count:
@@ -171,7 +188,7 @@ def released_curves(bare: Shown, exact: Shown, rule: Rule) -> Shown:
         "curve ends where fewer are at risk. Log-rank tests and medians are of the exact counts"
     )
     notes = [rounded] * (rule.step > 1)
-    notes += [f"too few rows for a curve, and so for a log-rank test: {', '.join(small)}"] * bool(small)
+    notes += ["a group has too few rows for a curve, and so for a log-rank test"] * bool(small)
     rows = [row for _, own_rows in curves for row in own_rows]
     found = replace(bare, rows=tuple(rows), table=table, notes=tuple(notes))
     found = replace(found, parts=tuple(_parts_of_curves(found, exact, rule)))

@@ -54,6 +54,7 @@ class Design:
     """A site's n complete rows: the scaled matrix `z` [n, d], the response `y` [n], and the `outcome` [n].
 
     The outcome is in the user's units. `guarded` counts the rows of each guard, and of the cross table.
+    `response` is scaled like a term, and has no offset. Each slope is the product of the slopes `factors`.
     """
 
     z: Floats
@@ -61,6 +62,8 @@ class Design:
     outcome: Floats
     guarded: tuple[int, ...]
     left_out: int
+    response: Floats
+    factors: tuple[tuple[int, ...], ...]
 
 
 def model_of(
@@ -108,7 +111,14 @@ def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
         outcome=y if model.outcome == model.response else complete.column(model.outcome),
         guarded=tuple(map(complete.count, (*model.guards, *model.cross_table))),
         left_out=len(rows) - len(z),
+        response=scaled(y, model.response.term),
+        factors=_factors(model.columns),
     )
+
+
+def _factors(columns: Sequence[DesignColumn]) -> tuple[tuple[int, ...], ...]:
+    slopes = [parts for column in columns if (parts := (*column.numbers, *column.levels))]
+    return tuple(tuple(slopes.index((part,)) for part in parts) for parts in slopes)
 
 
 def _outcome(formula: Formula, family: str, codebook: Codebook) -> DesignColumn:

@@ -18,6 +18,7 @@ from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED
 from ledgerfed.protocol.totals import Quantity
 from ledgerfed.tasks.statistics.cases import Cases
 from ledgerfed.tasks.statistics.counts import Sums, triangle
+from ledgerfed.tasks.statistics.cross_answers import cross_sums, value_sums
 from ledgerfed.tasks.statistics.likelihoods import LinearPredictor, is_idle, products
 from ledgerfed.tasks.statistics.random_intercepts import marginal
 from ledgerfed.tasks.statistics.site_model import SiteModel
@@ -36,13 +37,14 @@ def _first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     matrix = (_matrix if starts_at_zero(fit) else _products)(model, numbers, asked[:3])
     idle = len(cases) * (fit.methods.site_effects == FIXED and is_idle(fit.family, design.y))
     estimating = [int(len(cases) > 1 and term in model.estimates) for term in fit.methods.heterogeneity]
-    return [
+    sums: Sums = [
         *matrix,
         [*design.guarded, len(cases), design.left_out],
         [int(len(cases) > 0), idle, cases.capped, *estimating],
         [cases.weights.sum(), cases.weights @ _outcome(model)],
         *([] if cases.treatment is None else [_balance(cases.treatment, cases.weights)]),
     ]
+    return [*sums, *value_sums(model)] if len(asked) > len(sums) else sums
 
 
 def _balance(treatment: Cases, weights: Floats) -> list[float]:
@@ -186,5 +188,6 @@ FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
     "mixed": _mixed,
     "closing": _closing,
     "between": _between,
+    "cross": cross_sums,
     "pull": _pull,
 }

@@ -5,6 +5,8 @@ In their order:
 2. each level of each category, and each cell of an interaction of categories;
 3. for each numeric term, the rows above its low and those below its high, since a term may have two values;
 4. in a plan with flags, each cell of a cross table that it describes, if both columns are in the model.
+
+These follow from the codebook. The cells of numbers with two values follow from the rows (`cross_answers`).
 """
 
 from __future__ import annotations

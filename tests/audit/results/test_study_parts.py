@@ -71,11 +71,11 @@ def test_a_released_note_does_not_count_the_few_rows_of_a_site_without_events():
     assert "a few rows inform no coefficient" in fit.release().summary()
 
 
-@pytest.mark.parametrize("coded", [bool, int])
+@pytest.mark.parametrize("coded", [bool, int, lambda has: 1.25 + has], ids=["truth", "0 and 1", "other"])
 def test_a_released_balance_gives_back_no_count(coded):
     """With all its digits, a difference of two shares fits only one table of counts."""
     treated, controls = (ROWS.index[ROWS.arm == arm] for arm in ("treated", "control"))
-    rows = ROWS.assign(rare=ROWS.index.isin([*treated[:2], *controls[:13]]).astype(coded))
+    rows = ROWS.assign(rare=[*map(coded, ROWS.index.isin([*treated[:2], *controls[:13]]))])
     fit = study_of(rows).glm("y ~ arm", propensity="arm ~ rare + age")
     shares = np.array([2 / len(treated), 13 / len(controls)])
     exact, public = fit.balance.smd_before, fit.release().balance.smd_before

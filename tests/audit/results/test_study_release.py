@@ -2,7 +2,9 @@
 
 import json
 import re
+from collections import defaultdict
 from dataclasses import replace
+from itertools import product
 
 import numpy as np
 import pandas as pd
@@ -15,7 +17,7 @@ from benchmarks.statistics.statistics_reference import generated
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.results.study_release import released
-from ledgerfed.audit.results.study_release_counts import Rule
+from ledgerfed.audit.results.study_release_counts import Rule, released_group
 from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.audit.results.study_text import NOT_FOR_PUBLICATION, RELEASED
 from ledgerfed.audit.study import Study
@@ -43,6 +45,13 @@ ANALYSES = [
     },
     {"name": "fit", "kind": "glm", "formula": "age ~ stage"},
 ]
+OUTCOMES = {
+    "logistic": ("flag", {"family": "binomial"}),
+    "linear": ("age", {}),
+    "risk difference": ("flag", {}),
+    "risk ratio": ("flag", {"family": "poisson"}),
+    "cox": ("days", {"kind": "cox", "event": "flag"}),
+}
 COUNTS = ("count", "missing", "at_risk", "events", "censored")
 RULES = st.sampled_from([(5, 5), (5, 5), (3, 3), (7, 5), (10, 5), (10, 10)])
 ROWS = generated([300, 200, 100], missing=0.01)
@@ -63,8 +72,8 @@ def sparse(seed):
     return pd.DataFrame(columns | {"days": rng.integers(1, 401, n)})
 
 
-def study_of(frame, analyses=ANALYSES, **rule):
-    run = run_plan(make_plan(analyses, CODEBOOK, rows_per_column=0, **rule), frame)
+def study_of(frame, analyses=ANALYSES, codebook=CODEBOOK, **rule):
+    run = run_plan(make_plan(analyses, codebook, rows_per_column=0, **rule), frame)
     return Study(run.config, totals_model(run.config.schema, 2, run.history[-1]))
 
 
@@ -91,12 +100,8 @@ def require_open_to_doubt(shown, rule):
         sizes = {n for n in sizes if all(n >= sum(possible(rule, c)[0] for c in cells) for cells in columns)}
         for cells in columns:
             ranges = [possible(rule, cell) for cell in cells]
-            if sum(map(max, ranges)) < min(sizes):  # a large cell is redacted too, and any one may be it
-                assert cells.count(None) > 1
-                ranges = [range(max(sizes) + 1) if cell is None else possible(rule, cell) for cell in cells]
             for at in (at for at, cell in enumerate(cells) if cell is None):
-                rests = [*ranges[:at], *ranges[at + 1 :]]
-                others = range(sum(map(min, rests)), sum(map(max, rests)) + 1)
+                others = {*map(sum, product(*ranges[:at], *ranges[at + 1 :]))}
                 left = {n - rest for n in sizes for rest in others if n >= rest}
                 assert len(left) > 1 or left == {0}
                 assert min(left) < rule.min_cell - 1 or rule.min_cell == 1
@@ -105,7 +110,7 @@ def require_open_to_doubt(shown, rule):
 @pytest.mark.ci
 @pytest.mark.threat("T6")
 @given(seed=st.integers(0, 2**32), limits=RULES)
-@example(seed=2560, limits=(7, 5))  # 6 ages of 128 are missing, so the other 122 are redacted too
+@example(seed=2560, limits=(7, 5))  # 6 ages of 128 are missing
 def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subtraction(seed, limits):
     rule = Rule(*limits)
     study = replace(study_of(sparse(seed), min_cell=rule.min_cell, round_to=rule.round_to), is_released=True)
@@ -115,7 +120,7 @@ def test_no_released_table_figure_or_page_has_a_small_count_or_gives_one_by_subt
         counts += [shown.rows_used, shown.left_out, shown.table.get("events"), *shown.table.get("groups", ())]
         least = 0 if shown.kind == "kaplan_meier" else -1  # a curve has steps without events
         assert not [count for count in counts if count is not None and least < count < rule.min_cell]
-        assert not {"covariance", "influence", "cells", "columns"} & shown.table.keys()
+        assert not {"covariance", "influence", "cells", "cross", "columns"} & shown.table.keys()
     if tables["table"].rows:
         require_open_to_doubt(tables["table"], rule)
     page = str(result_sections(study.results(str))).partition('id="sizes"')[0]
@@ -149,14 +154,91 @@ def test_margins_and_percentages_are_those_of_the_rounded_cells():
     assert (RELEASED in table.summary(), NOT_FOR_PUBLICATION in exact.summary()) == (True, True)
 
 
-def test_a_further_cell_is_redacted_where_rounding_would_leave_one_value():
+def test_a_size_is_rounded_down_where_plain_rounding_would_leave_one_value():
     frame = pd.DataFrame({"stage": ["I"] * 52 + ["II"] * 22 + [None] * 4, "site": np.arange(78) % 2})
     plan = make_plan(
-        [{"name": "t", "kind": "describe", "columns": ["stage"]}], {"stage": {"levels": ["I", "II"]}}
+        [
+            {
+                "name": "t",
+                "kind": "describe",
+                "columns": ["stage"],
+                "subset": "missing(stage) or not missing(stage)",
+            }
+        ],
+        {"stage": {"levels": ["I", "II"]}},
     )
     run = run_plan(plan, frame)
     shown = released(Study(run.config, totals_model(run.config.schema, 2, run.history[-1])).tables(str)["t"])
-    assert (shown.rows_used, [row["count"] for row in shown.records()]) == (80, [50, None])
+    assert (shown.rows_used, [row["count"] for row in shown.records()]) == (75, [50, 20])
+    assert [step["remaining"] for step in shown.part("flow").records()] == [75] * 3
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("limits", [(5, 5), (2, 2), (3, 3), (7, 5), (10, 5)])
+@pytest.mark.parametrize("widths", [(3,), (4,), (2, 2), (2, 3)])
+def test_a_reader_who_tries_the_rule_on_every_table_finds_two_values_for_each_redacted_count(limits, widths):
+    rule, behind, sizes = Rule(*limits), defaultdict(set), {}
+    for size in range(22):
+        splits = (
+            [
+                (*cells, size - sum(cells))
+                for cells in product(range(size + 1), repeat=width - 1)
+                if sum(cells) <= size
+            ]
+            for width in widths
+        )
+        for columns in product(*splits):
+            whole, cells = released_group(size, columns, rule)
+            shown = whole, *(cell for own in cells for cell in own)
+            sizes.setdefault(shown, size)
+            for at, exact in enumerate((size, *sum(columns, ()))):
+                if shown[at] is None:
+                    behind[shown, at].add(exact)
+                else:
+                    assert exact >= rule.min_cell
+                    assert abs(shown[at] - exact) < rule.round_to * (1 if limits == (5, 5) else 2)
+    assert all(len(values) > 1 for (shown, _), values in behind.items() if sizes[shown] < 21)
+
+
+def test_a_redacted_step_of_a_flow_is_not_the_difference_of_two_others():
+    def flow(removed):
+        frame = pd.DataFrame({"age": [20] * removed + [50] * 72}).assign(site=lambda own: own.index % 2)
+        table = {"name": "t", "kind": "describe", "columns": ["age"], "subset": "age > 30"}
+        return released(study_of(frame, [table], min_cell=7).tables(str)["t"]).part("flow")
+
+    assert flow(6) == flow(0)
+
+
+@pytest.mark.ci
+@given(
+    seed=st.integers(0, 2**32),
+    outcome=st.sampled_from([*OUTCOMES]),
+    terms=st.sampled_from(["{0}", "{0} + {1}", "{0} * {1}", "{0} * {1} + weight"]),
+    spellings=st.tuples(*[st.sampled_from(["{}", "C({})", "is_{}", "coded_{}", "np.sqrt(coded_{})"])] * 2),
+)
+def test_a_model_is_released_as_its_categories_are_and_then_has_no_small_cell(
+    seed, outcome, terms, spellings
+):
+    rng, codebook, n = np.random.default_rng(seed), CODEBOOK | {"weight": {"range": [0, 200]}}, 120
+    frame = pd.DataFrame({name: (rng.random(n) < rng.beta(2, 2)) * 1 for name in ("x", "z", "flag")})
+    frame = frame.assign(
+        **{name: rng.integers(20, 99, n) for name in ("age", "days", "weight")}, site=frame.index % 3
+    )
+    for name in "xz":
+        codebook |= {name: {"range": [0, 1], "levels": [0, 1]}, f"is_{name}": f"{name} == 0"}
+        codebook[f"coded_{name}"] = {"expression": f"{name} + 1", "range": [0, 9]}
+    column, keys = OUTCOMES[outcome]
+    analyses = [
+        {"name": name, "kind": "glm", "formula": f"{column} ~ {terms.format(*own)}", **keys}
+        for name, own in (("drawn", map(str.format, spellings, "xz")), ("categories", ["C(x)", "C(z)"]))
+    ]
+    drawn, categories = map(released, study_of(frame, analyses, codebook).tables(str).values())
+    assert (drawn.status, drawn.problem) == (categories.status, categories.problem)
+    if drawn.rows:
+        fates = [] if outcome == "linear" or "weight" in terms else [1] if outcome == "cox" else [0, 1]
+        margins = [["x", "z"]] if "*" in terms else [["x"], ["z"]][: terms.count("{")]
+        for rows, by in product([frame, *(frame[frame.flag == fate] for fate in fates)], margins):
+            assert (rows.groupby(by).size() >= 5).sum() == 2 ** len(by)
 
 
 @pytest.mark.parametrize(
@@ -215,7 +297,8 @@ def test_ten_exposed_patients_give_a_model_which_is_released_unless_it_is_their_
     study = lf.simulate_statistics(ROWS.assign(ecmo=ROWS.index.isin(exposed)), "hospital")
     assert study.glm("relapse ~ ecmo + age", "binomial").release().nobs == 600
     alone = study.glm("relapse ~ ecmo", "binomial")
-    with pytest.raises(lf.FitError, match="fewer events among the rows with ecmo = True than min_cell = 5"):
+    assert any("fewer events among the rows with ecmo = True than min_cell = 5" in one for one in alone.notes)
+    with pytest.raises(lf.FitError, match="it is not released"):
         alone.release()
 
 

@@ -139,4 +139,4 @@ def test_a_steep_fit_with_a_maximum_is_not_called_separation(seed):
     table = table_of(case)
     assert table["status"] == "done"
     assert max(case.errors(table)) < 0.01
-    assert run_plan(replace(case.plan(), round_to=None), frame).tables[0]["status"] != "done"
+    assert run_plan(replace(case.plan(), round_to=None, rules=None), frame).tables[0]["status"] != "done"

@@ -11,7 +11,6 @@ from random import Random
 
 import pytest
 from support.federations.study_replies import (
-    METHODS,
     UNIT,
     Forger,
     arbitrary,
@@ -44,8 +43,9 @@ from ledgerfed.protocol.totals import MAX_SUMS, Answered
 VECTORS = json.loads(Path(__file__).with_name("recorded_sums.json").read_text("utf-8"))
 """Plans with the totals that generated sites once gave in floats, and what must follow from these.
 
-`record_sums.py` writes those of the METHODS.
+`record_sums.py` writes those of rules 9.
 """
+METHODS = [name for name, vector in VECTORS.items() if "round_to" in vector["plan"]]
 CODEBOOK = (
     Variable("x", -(10**20), 7, skewed=True),
     Variable("time", 0, 9 * MILLION),
@@ -99,6 +99,7 @@ def test_the_golden_sums_have_every_step():
     assert {step for own in steps for step in own} == {
         *("filters", "counts", "values", "life", "split", "hazard", "first", "start", "gradient", "matrix"),
         *("mixed", "closing", "between", "propensity-first", "propensity-gradient", "propensity-matrix"),
+        *("cross", "propensity-cross"),
     }
     assert any(own.count("closing") > 1 for own in steps)
 

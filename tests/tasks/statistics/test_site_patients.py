@@ -116,7 +116,7 @@ def test_a_patient_is_withdrawn_by_id_also_where_settings_leave_out_rows(saved):
 
 
 def test_a_plan_with_flags_counts_rows_and_says_so(saved):
-    rows = read_rows(saved(export()), plan_of("weight", round_to=None))
+    rows = read_rows(saved(export()), plan_of("weight", round_to=None, rules=None))
     assert (len(rows), len(rows.ids)) == (120, 120)
     assert "counts its 120 rows, not its 40 patients" in rows.notes[0]
 
@@ -161,7 +161,7 @@ def test_a_labelled_code_is_missing_unless_it_is_a_level_or_the_plan_has_flags(t
     rows = read_rows(source, plan_of("weight", levels=levels))
     np.testing.assert_array_equal([*rows.values.values()], [[NAN, 61, 72, 83], [0, 1, 3, 2], [0, 1, 2, 0]])
     assert "888 = 'Not asked'" in rows.notes[0]
-    earlier = read_rows(source, plan_of("weight", levels=levels, round_to=None)).values
+    earlier = read_rows(source, plan_of("weight", levels=levels, round_to=None, rules=None)).values
     np.testing.assert_array_equal([earlier["weight"], earlier["arm"]], [table["weight"], [0, 1, NAN, 0]])
 
 

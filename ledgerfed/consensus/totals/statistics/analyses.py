@@ -101,7 +101,7 @@ def _later(plan: AnalysisPlan, analysis: Analysis) -> Iterator[Sequence[Quantity
         yield Counting(0, groups, methods.entry is not None).ask("split", [(0, 1)] * cells).quantities
     if nuisance and analysis.is_weighted:
         yield [Quantity(REAL, 4 * groups * (len(analysis.edges) + SPLITS * MOST_PARTS))]
-    yield first_quantities(analysis, nuisance)
+    yield first_quantities(plan, analysis, nuisance)
     if methods.site_effects == RANDOM:
         yield mixed_quantities(analysis)
     sample = Sample(0, _PLENTY, [_PLENTY] * len(methods.heterogeneity), plan.min_sites)

@@ -7,6 +7,7 @@
    if the complete rows or the members are too few.
 4. It is solved, or climbs to the maximum (`starts`, `newton`).
 5. The sums at the estimate follow (`closing`). The table's `influence` lets each member compute its own pull.
+6. The cells of its two-valued terms are counted, for a release (`cross_counts`).
 
 Members work in units that scale each range to [-1, 1], and each weight to at most 1; the table is in the
 user's units. A plan with flags spends a sum on flags before the first matrix, and one on the pulls at the
@@ -22,6 +23,7 @@ from typing import Final
 
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.closing import Closing, Sample
+from ledgerfed.consensus.totals.statistics.cross_counts import cross_counts, value_quantities
 from ledgerfed.consensus.totals.statistics.figures import (
     INCONSISTENT,
     TOO_FEW,
@@ -80,6 +82,8 @@ def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
     if analysis.propensity is not None:
         before = _Fit(plan, Search(analysis.propensity, index, has_flags=False, prefix=PROPENSITY))
         found = yield from before.estimate()
+        if found.theta:
+            yield from before.count_cells()
         fit.search.sums, fit.search.matrices = before.search.sums, before.search.matrices
         fit.keys["propensity"] = before.table(found)
         if not found.theta:
@@ -91,14 +95,15 @@ def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
     return fit.table((yield from fit.closed(found)) if found.theta else found)
 
 
-def first_quantities(analysis: Regression, nuisance: int) -> tuple[Quantity, ...]:
-    """Return the quantities of `first`: a matrix, the guards, the members, two weights, and the balance."""
+def first_quantities(plan: AnalysisPlan, analysis: Regression, nuisance: int) -> tuple[Quantity, ...]:
+    """Return the quantities of `first`: a matrix, guards, members, two weights, balance, and values."""
     sizes = len(analysis.guards) + len(analysis.cross_table) + 2, 3 + len(analysis.methods.heterogeneity)
     balance = [] if analysis.propensity is None else [2 * (3 * len(analysis.propensity.slopes) + 2)]
     return (
         *_first_matrix(analysis, nuisance),
         *(Quantity(COUNT, size, isqrt(size) + 1) for size in sizes),
         *(Quantity(REAL, size, isqrt(size) + 1) for size in (2, *balance)),
+        *value_quantities(plan, analysis),
     )
 
 
@@ -121,6 +126,7 @@ class _Fit:
     search: Search
     keys: Table = field(default_factory=dict)
     sample: Sample = Sample(0, 0, (), 0)  # noqa: RUF009 (it is frozen)
+    values: tuple[Vector, ...] = ()
 
     def table(self, found: Found) -> Table:
         search, analysis = self.search, self.search.analysis
@@ -154,10 +160,12 @@ class _Fit:
         search, analysis, methods = self.search, self.search.analysis, self.search.analysis.methods
         at = [0] * (search.nuisance + len(analysis.terms)) * starts_at_zero(analysis)
         reply = yield from search.ask(
-            "first", *first_quantities(analysis, search.nuisance), at=at, has_matrix=True
+            "first", *first_quantities(self.plan, analysis, search.nuisance), at=at, has_matrix=True
         )
         search.first = search.sums
-        counts, sites, weights, *balance = reply.values[len(_first_matrix(analysis, search.nuisance)) :]
+        counts, sites, weights, *rest = reply.values[len(_first_matrix(analysis, search.nuisance)) :]
+        balance = () if analysis.propensity is None else rest.pop(0)
+        self.values = tuple(rest)
         (*cells, rows, left_out), (members, idle, capped, *estimating) = counts, sites
         if min(*counts, *sites) < 0 or not max(estimating, default=0) <= members <= _MOST_MEMBERS:
             return Found(INCONSISTENT)
@@ -191,7 +199,7 @@ class _Fit:
                 "params": self._units(found).params(found.theta),
                 "events": cells[0] if has_events else None,
             }
-            self.keys |= {"balance": [figure(one, 1 << UNIT_BITS) for one in balance[0]]} if balance else {}
+            self.keys |= {"balance": [figure(one, 1 << UNIT_BITS) for one in balance]} if balance else {}
         return found
 
     def closed(self, found: Found) -> Finding:
@@ -203,7 +211,12 @@ class _Fit:
         self.keys |= keys | {"influence": [*self.search.context, *as_numbers(self._influence(found))]}
         if isinstance(self.search, MixedSearch):
             self.keys["variances"] = [*map(units.of_outcome, found.theta[len(self.search.analysis.terms) :])]
+        yield from self.count_cells()
         return found
+
+    def count_cells(self) -> Generator[Ask, Reply, None]:
+        """Add the cross counts, if it needs them."""
+        self.keys |= yield from cross_counts(self.plan, self.search, self.values, self.keys["rows"])
 
     def with_flags(self) -> Finding:
         """Ask for all sums of a plan with flags."""

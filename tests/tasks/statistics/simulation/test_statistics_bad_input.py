@@ -78,8 +78,8 @@ NO_RESULT = [
     (lambda: logistic(having(months=12 * ROWS.age), "age + months"), "collinear", "'months'"),
     (
         lambda: study_of().glm("pressure ~ hospital").release(),
-        "fewer rows with hospital = hospital 04",
-        "merge",
+        "fewer rows than min_cell = 5",
+        "the remedy in the exact result",
     ),
     (
         lambda: logistic(study_of(rows_per_column=200)),

@@ -1,0 +1,127 @@
+"""A model is released or withheld for the values of its terms, however they are spelt."""
+
+import json
+from itertools import product
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from benchmarks.statistics.statistics_runs import run_plan
+from ledgerfed.audit.results.small_cells import short_combination
+from ledgerfed.audit.results.study import shown_table
+from ledgerfed.audit.results.study_release import released
+from ledgerfed.audit.results.study_tables import table_of
+from ledgerfed.tasks.statistics.planning import make_plan
+
+CODEBOOK = {
+    **{name: {"range": [0, 1], "levels": [0, 1]} for name in ("hiv", "male")},
+    "dead": {"range": [0, 1]},
+    **{name: {"range": [0, 9]} for name in ("grade", "visits", "fate")},
+    **{name: {"range": [0, 100]} for name in ("bmi", "days")},
+    "positive": "hiv == 1",
+    "both": "hiv == 1 and male == 1",
+    "coded": {"expression": "2.5 - hiv / 4", "range": [1, 50]},
+}
+LOGISTIC, POISSON, COX = {"family": "binomial"}, {"family": "poisson"}, {"kind": "cox", "event": "dead"}
+
+
+def patients(few):
+    """Return generated rows. Of 24 with HIV, so `few` died and so few are women; so few have grade 2."""
+    rng, at = np.random.default_rng(1), np.arange(120)
+    hiv = at < 24
+    dead, male = np.where(hiv, at < few, at % 4 == 0), np.where(hiv, at < 24 - few, at % 5 < 2)
+    columns = {"hiv": hiv * 1, "dead": dead * 1, "male": male * 1, "grade": 1 + (at >= 120 - few)}
+    columns |= {"visits": dead * rng.integers(1, 9, 120), "fate": 3 + 2 * dead, "site": at % 3}
+    return pd.DataFrame(columns | {"bmi": rng.normal(27, 4, 120), "days": rng.integers(1, 99, 120)})
+
+
+def fit(rows, formula, keys=(), **controls):
+    plan = make_plan([{"kind": "glm", "formula": formula, **dict(keys)}], CODEBOOK, **controls)
+    return shown_table(plan.analyses[0], run_plan(plan, rows).tables[0], plan, {})
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+@pytest.mark.parametrize(
+    ("formula", "keys"),
+    [
+        *((f"dead ~ {term}", LOGISTIC) for term in ("hiv", "C(hiv)", "positive", "coded", "np.log(coded)")),
+        ("dead ~ hiv", LOGISTIC | {"site_effects": "fixed"}),
+        ("dead ~ hiv", LOGISTIC | {"var_weights": "bmi"}),
+        ("dead ~ hiv", {}),
+        ("fate ~ C(hiv)", {}),
+        ("visits ~ hiv", POISSON),
+        ("days ~ hiv", COX),
+        ("days ~ C(hiv)", COX | {"baseline": "common"}),
+        ("days ~ grade + bmi", {}),
+        ("bmi ~ grade", {}),
+        ("grade ~ bmi", {}),
+        ("bmi ~ hiv * male", {}),
+        ("bmi ~ coded * C(male) + days", {}),
+        ("bmi ~ hiv + male + both", {}),
+        ("bmi ~ male", {"propensity": "dead ~ coded"}),
+    ],
+)
+def test_a_cell_of_fewer_than_min_cell_rows_withholds_a_model_and_members_are_told(formula, keys):
+    for few, status in ((1, "withheld"), (4, "withheld"), (5, "done")):
+        exact = fit(patients(few), formula, keys)
+        assert (exact.status, released(exact).status) == ("done", status)
+        assert any("a release withholds" in note for note in exact.notes) == (few < 5)
+
+
+def test_the_pooled_values_count_though_each_site_has_only_one():
+    fits = (fit(patients(few).assign(site=lambda own: own.grade), "bmi ~ grade") for few in (4, 5))
+    assert [released(one).status for one in fits] == ["withheld", "done"]
+
+
+@pytest.mark.parametrize(
+    ("grades", "terms"),
+    [([4] * 117 + [1, 7, 8], "grade"), ([1] * 60 + [3] * 59 + [2], "grade + I(grade**2)")],
+)
+def test_a_few_further_values_do_not_lift_the_guard(grades, terms):
+    exact = fit(patients(5).assign(grade=grades), f"bmi ~ {terms}")
+    assert (exact.status, released(exact).status) == ("done", "withheld")
+
+
+def test_a_released_failure_names_no_level_and_does_not_tell_an_empty_cell_from_a_small_one():
+    rows = patients(1)
+    frames = rows, patients(0), rows.assign(hiv=0), rows.assign(male=rows.hiv)
+    fits = [fit(frame, "dead ~ C(hiv) + male", LOGISTIC) for frame in frames]
+    assert [one.status for one in fits] == ["done", "separation", "too-few", "collinear"]
+    assert len({json.dumps(table_of(released(one)).document()) for one in fits}) == 1
+    assert "hiv" not in released(fits[0]).problem
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+@pytest.mark.parametrize(
+    ("few", "formula", "keys", "status"),
+    [
+        (1, "dead ~ hiv", LOGISTIC, "withheld"),
+        (4, "dead ~ positive", LOGISTIC, "withheld"),
+        (1, "bmi ~ hiv * male", {}, "withheld"),
+        (1, "bmi ~ C(hiv) * male + days", {}, "withheld"),
+        (12, "dead ~ hiv", LOGISTIC, "done"),
+        (1, "bmi ~ hiv + male * days", {}, "done"),
+    ],
+)
+def test_a_model_of_rules_8_is_withheld_where_its_cells_were_not_counted(few, formula, keys, status):
+    exact = fit(patients(few), formula, keys, rules=None)
+    assert (exact.status, "cross" in exact.table, released(exact).status) == ("done", False, status)
+
+
+def test_the_search_agrees_with_trying_every_small_vector():
+    rng, vectors = np.random.default_rng(0), np.array([v for v in product(range(-3, 4), repeat=4) if any(v)])
+    for _ in range(100):
+        columns = (rng.random((30, 4)) < [1, *rng.uniform(0.1, 0.9, 3)]) * 1.0
+        shortest = int(((columns @ vectors.T) ** 2).sum(axis=0).min())
+        assert short_combination(columns.T @ columns, shortest + 1)
+        assert not shortest or short_combination(columns.T @ columns, shortest) is None
+
+
+@pytest.mark.slow
+def test_the_widest_model_of_the_smallest_allowed_levels_is_searched_to_the_end():
+    columns = np.eye(100)
+    columns[:, 0] = 1
+    assert short_combination(5 * columns.T @ columns, 5) is None
