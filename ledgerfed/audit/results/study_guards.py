@@ -5,6 +5,7 @@ A model, like its propensity model, needs `min_cell` rows:
 - in whatever its binary terms single out together (`small_cells`), and at both values of a binary outcome;
 - if all terms are binary, among the events of each such cell, and for a binary outcome among the others too.
 
+A rough fit is withheld, since an empty cell of a numeric term can end so.
 A plan of rules 8 has no cross counts. Its model is withheld where it is known to need them.
 
 Internal: it may change in any release.
@@ -18,7 +19,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.audit.results.small_cells import Numbers, short_combination
-from ledgerfed.audit.results.study_words import Table
+from ledgerfed.audit.results.study_words import ROUGH, Table
 from ledgerfed.consensus.totals.statistics.linear import symmetric
 from ledgerfed.protocol.analysis_plan import BINOMIAL, MILLION, AnalysisPlan, Regression, Term
 from ledgerfed.protocol.fit_methods import NONROBUST, RANDOM
@@ -35,6 +36,8 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
     for model, own in models:
         for cell in _small_cells(model, own, plan.min_cell):
             return f"there are fewer {cell} than min_cell = {plan.min_cell}; merge levels, or drop the term"
+    if table["status"] == ROUGH:
+        return f"a cell without events can be why {table['about']} has not converged; drop that term"
     if plan.rules is None and _lacks_counts(fit, table, plan.min_cell):
         return (
             "its plan has rules 8, which did not count the cells of two-valued numbers; run it as a new study"

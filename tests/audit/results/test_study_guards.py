@@ -84,6 +84,13 @@ def test_a_few_further_values_do_not_lift_the_guard(grades, terms):
     assert (exact.status, released(exact).status) == ("done", "withheld")
 
 
+@pytest.mark.ci
+@pytest.mark.parametrize(("outcome", "keys"), [("dead", LOGISTIC), ("days", COX)])
+def test_a_rough_fit_does_not_tell_that_nobody_of_five_died(outcome, keys):
+    exact = fit(pd.concat([patients(0)[19:], *[patients(0)[24:]] * 20]), f"{outcome} ~ hiv + bmi", keys)
+    assert (exact.status, released(exact).status) == ("rough", "withheld")
+
+
 def test_a_released_failure_names_no_level_and_does_not_tell_an_empty_cell_from_a_small_one():
     rows = patients(1)
     frames = rows, patients(0), rows.assign(hiv=0), rows.assign(male=rows.hiv)
