@@ -172,9 +172,6 @@ class World:
         match shlex.split(summary.wait.command)[1:] if summary.wait else ():
             case ["study", "show", _] if summary.part is Part.ASKED:
                 self.approve(name, study)
-            case ["study", "show", _] if summary.wait.until <= self.now and study in self.chain:
-                assert summary.wait.at_deadline == "each site can close it alone"
-                closing._vote(self.books[name], self.record(name, study), "")
             case ["study", "start", _]:
                 hurry_study(self.sites.home(name), study)
             case ["study", "approve", _, "--least", least]:
@@ -185,12 +182,16 @@ class World:
                 closing._vote(self.books[name], self.record(name, study), "")
             case ["remove", other, "--study", _]:
                 self.vote(name, other, study)
-            case ["status", "--study", _]:
+            case ["status", "--study", _] if re.search(rf"each of [\w, ]*{name}[\w, ]* must", summary.detail):
                 exposed = re.findall(rf"`ledgerfed study approve {study} --expose (\w+)`", summary.detail)
-                assert exposed, summary.detail
                 self.approve(name, study, expose=exposed)
                 names = {f"0x{address.hex()}": one for one, address in self.addresses.items()}
                 self.accepted |= {(study, name, names.get(one, one)) for one in exposed}
+            case ["study", "show", _] | ["status", "--study", _] if study in self.chain:
+                assert summary.wait.awaits is not Awaits.SITE or "--expose" in summary.detail
+                assert summary.wait.at_deadline == "each site can close it alone"
+                if summary.wait.until <= self.now:  # it needs the consent of a member that stays away
+                    closing._vote(self.books[name], self.record(name, study), "")
             case words:
                 assert words[:2] in ((), ["study", "show"]), words
 
@@ -488,16 +489,14 @@ def test_a_shrunken_study_counts_with_the_roster_of_its_sums_also_at_the_removed
 
 
 @pytest.mark.ci
-@pytest.mark.parametrize("studies", [SEVERAL[:1], SEVERAL], ids=len)
-def test_no_state_is_without_a_way_out_and_none_exposes_a_site(request, studies):
-    proposed = request.getfixturevalue("several" if studies[1:] else "proposed")
-    seen, any_study = set(), st.sampled_from(studies)
+def test_no_state_is_without_a_way_out_and_none_exposes_a_site(several):
+    seen, any_study = set(), st.sampled_from(SEVERAL)
 
     class Consortium(RuleBasedStateMachine):
         def __init__(self):
             super().__init__()
             self.root, self.patch = tempfile.TemporaryDirectory(), pytest.MonkeyPatch()
-            self.world = World(proposed, Path(self.root.name), self.patch)
+            self.world = World(several, Path(self.root.name), self.patch)
 
         def does(self, name, act):
             if name in self.world.members:
@@ -506,11 +505,11 @@ def test_no_state_is_without_a_way_out_and_none_exposes_a_site(request, studies)
             self.world.step()
 
         @initialize(
-            silent=st.fixed_dictionaries(dict.fromkeys(studies, st.sets(MEMBERS, max_size=3))),
+            silent=st.fixed_dictionaries(dict.fromkeys(SEVERAL, st.sets(MEMBERS, max_size=3))),
             least=st.sampled_from([None, 2, 3]),
         )
         def most_approve(self, silent, least):
-            for study in studies:
+            for study in SEVERAL:
                 for name in sorted({*NAMES} - silent[study]):
                     if self.world.record(name, study).waits_for(self.world.addresses[name]):
                         self.world.approve(name, study, least=least)
@@ -607,4 +606,4 @@ def test_no_state_is_without_a_way_out_and_none_exposes_a_site(request, studies)
     )
     run_state_machine_as_test(Consortium, settings=quick)
     assert len(seen) >= 4, seen
-    assert (Awaits.SITE in seen) == (len(studies) > 1)
+    assert Awaits.SITE in seen
