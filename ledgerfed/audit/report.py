@@ -20,6 +20,7 @@ from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.study import Study
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.task_words import words_of
+from ledgerfed.audit.updates import UpdateRow
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
@@ -214,7 +215,7 @@ class AuditReport:
     `anchored` is the last round whose anchor on the second chain was compared. `manifests` are those of the
     certified rounds, if the decisions were replayed. `study` has the results of the scheme `sum`, if no step
     failed. `charter` says who has agreed to a study of a consortium, if that step passed. `genesis` is the
-    first transcript.
+    first transcript. `updates` is the table of updates, if no step failed.
     """
 
     digest: bytes | None
@@ -241,6 +242,7 @@ class AuditReport:
     study: Study | None = field(default=None, repr=False)
     charter: CharterSummary | None = field(default=None, repr=False)
     genesis: bytes | None = None
+    updates: tuple[UpdateRow, ...] = field(default=(), repr=False)
 
     @property
     def passed(self) -> bool:

@@ -34,6 +34,7 @@ from ledgerfed.audit.steps import Case
 from ledgerfed.audit.study import Study
 from ledgerfed.audit.sums import SumFigures, sum_summary
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.audit.updates import UpdateRow, history_updates
 from ledgerfed.consensus import scheme_of
 from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
@@ -140,6 +141,7 @@ def verify_bundle(
         charter=case.charter,
         genesis=case.genesis.transcript if 5 in passed else None,
         manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
+        updates=_updates(case) if is_valid else (),
     )
 
 
@@ -212,6 +214,11 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
             )
         )
     return tuple(found)
+
+
+def _updates(case: Case) -> tuple[UpdateRow, ...]:
+    documents = {trace.number: (found.manifest, found.evidence) for _, trace, found in case.certified()}
+    return tuple(history_updates(case.config, case.replay.rounds, documents, case.reputations()))
 
 
 def _risk_figures(case: Case) -> RiskFigures | None:
