@@ -60,7 +60,7 @@ def test_text_json_page_and_pdf_have_the_tables_that_were_certified(verify):
         "by a plan of 6 analyses",
         "counts are rounded to 5",
         "hazard ratio (95 % CI)",
-        "No result: the term",
+        "No result: it is not released",
     ):
         assert part in text_of(page)
     assert pdf_of(page).startswith(b"%PDF")

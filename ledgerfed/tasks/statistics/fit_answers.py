@@ -41,7 +41,7 @@ def _first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
         *matrix,
         [*design.guarded, len(cases), design.left_out],
         [int(len(cases) > 0), idle, cases.capped, *estimating],
-        [cases.weights.sum(), cases.weights @ _outcome(model)],
+        [cases.weights.sum(), float(cases.weights @ _outcome(model))],
         *([] if cases.treatment is None else [_balance(cases.treatment, cases.weights)]),
     ]
     return [*sums, *value_sums(model)] if len(asked) > len(sums) else sums
