@@ -16,6 +16,7 @@ from enum import StrEnum
 from itertools import chain
 from typing import Final
 
+from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
@@ -57,6 +58,7 @@ class Checked:
 
     `passed` are step numbers. `pinned`, `complete` and `located` are those of `AuditReport`; `anchored` is
     the last round whose anchor was compared, and `stamp` the sentence of a time stamp that was checked.
+    `confirmed` is the checkpoint that the reader gave.
     """
 
     passed: Collection[int]
@@ -66,6 +68,7 @@ class Checked:
     scores: Sequence[RoundScores] = ()
     anchored: int | None = None
     stamp: str | None = None
+    confirmed: Checkpoint | None = None
 
 
 _SECRECY: Final = Claim(
@@ -120,7 +123,13 @@ def _of_history(checked: Checked) -> Iterator[Claim]:
     end = _proved(
         "end", "that no round up to the named end was invented or left out", 12, *[PLACES] * has_proofs
     )
-    yield _given(checked.complete, end, f"give {'--block' if has_proofs else '--transcript'} or --rpc")
+    if (point := checked.confirmed) is None or checked.complete:
+        yield _given(checked.complete, end, f"give {'--block' if has_proofs else '--transcript'} or --rpc")
+    else:
+        yield _proved("checkpoint", f"that nothing up to round {point.round} was invented or left out", 12)
+        later = f", of which the bundle has {point.later_events}" * bool(point.later)
+        what = f"what followed round {point.round}{later}; give --transcript, as the contract holds it now"
+        yield Claim(Standing.NOT_CHECKED, "end", what)
     if has_proofs:
         places = _proved("places", "in which blocks of the chain the events stand, and when", PLACES)
         yield _given(checked.located, places, "give --rpc")

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any
 
 from ledgerfed.audit.charter import CharterSummary
+from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.audit.claims import Checked, Claim, claim_lines, claims_of, in_rounds, plug_in_note
 from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.networks import NetworkFigures
@@ -53,6 +54,7 @@ NOT_COMPLETE_WITHOUT_PROOFS = (
     "transcript that the contract holds (--transcript, or --rpc with an endpoint of yours); this bundle has "
     "no proofs, so the hash of a block says nothing of it"
 )
+UP_TO_CHECKPOINT = "the checkpoint does not show what followed round {}; ask the member that gave it"
 
 FALLEN = "what a void certificate decided was not computed again: only who signed it was checked"
 
@@ -215,7 +217,8 @@ class AuditReport:
     `anchored` is the last round whose anchor on the second chain was compared. `manifests` are those of the
     certified rounds, if the decisions were replayed. `study` has the results of the scheme `sum`, if no step
     failed. `charter` says who has agreed to a study of a consortium, if that step passed. `genesis` is the
-    first transcript. `updates` is the table of updates, if no step failed.
+    first transcript. `checkpoint` has the two hashes that another member can confirm, if step 6 passed; it is
+    `confirmed` if the trust inputs have the same. `updates` is the table of updates, if no step failed.
     """
 
     digest: bytes | None
@@ -242,6 +245,8 @@ class AuditReport:
     study: Study | None = field(default=None, repr=False)
     charter: CharterSummary | None = field(default=None, repr=False)
     genesis: bytes | None = None
+    checkpoint: Checkpoint | None = None
+    confirmed: bool = False
     updates: tuple[UpdateRow, ...] = field(default=(), repr=False)
 
     @property
@@ -252,7 +257,13 @@ class AuditReport:
     @property
     def trusted(self) -> bool:
         """Whether every step passed, for the federation that the auditor named, up to its last event."""
-        return self.passed and self.pinned and self.complete
+        ends_there = self._confirmed is not None and not self._confirmed.later
+        return self.passed and self.pinned and (self.complete or ends_there)
+
+    @property
+    def _confirmed(self) -> Checkpoint | None:
+        """The checkpoint, if it is all that the auditor knows of the history's end."""
+        return self.checkpoint if self.confirmed and not self.complete else None
 
     @property
     def failure(self) -> StepResult | None:
@@ -272,6 +283,7 @@ class AuditReport:
             scores=self.scores,
             anchored=self.anchored,
             stamp=self.stamp,
+            confirmed=self._confirmed,
         )
         return claims_of(self.config, checked)
 
@@ -311,7 +323,9 @@ class AuditReport:
     def notes(self) -> tuple[str, ...]:
         """Sentences on what the verdict does not prove."""
         limits = [] if self.pinned else [NOT_PINNED]
-        if not self.complete:
+        if self._confirmed is not None:
+            limits.append(UP_TO_CHECKPOINT.format(self._confirmed.round))
+        elif not self.complete:
             lacks_proofs = self.passed and self.proved_by is None
             limits += [NOT_COMPLETE_WITHOUT_PROOFS] if lacks_proofs else [NOT_COMPLETE] * self.passed
         limits += [
@@ -341,6 +355,9 @@ class AuditReport:
 
     @property
     def _origin(self) -> str:
+        if (point := self._confirmed) is not None:
+            but = f", but not its {point.later_events}" * bool(point.later)
+            return f"your checkpoint confirms the history up to round {point.round}{but}"
         if self.trusted:
             return "the federation you named"
         if self.proved_by is None:
@@ -362,6 +379,8 @@ class AuditReport:
             "passed": self.passed,
             "trusted": self.trusted,
             "complete": self.complete,
+            "checkpoint": plain(self.checkpoint),
+            "confirmed": self.confirmed,
             "proved_by": None if self.proved_by is None else to_hex(self.proved_by.hash),
             "verdict": self.verdict,
             "time_stamp": self.stamp,
@@ -420,8 +439,8 @@ class AuditReport:
         yield from claim_lines(self.claims)
         if (personal := self.personal_data) is not None:
             yield personal.words
-        yield self.verdict
         yield from (f"note: {note}" for note in self.notes)
+        yield self.verdict
 
 
 def _round_line(summary: RoundSummary, opened: SumSummary | None, results: str) -> str:

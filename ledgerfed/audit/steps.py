@@ -16,6 +16,7 @@ from pathlib import Path
 from ledgerfed.audit import decisions as replayed
 from ledgerfed.audit.bundle import Archive, open_archive, shards_in
 from ledgerfed.audit.charter import CharterSummary, check_charter
+from ledgerfed.audit.checkpoint import Checkpoint, require_checkpoint
 from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_source, unread_state
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.inclusion_proofs import check_places
@@ -62,6 +63,14 @@ _REPLAY = 11
 _STEP_OF: Mapping[type[VerificationError], int] = {BoundError: 14, RosterError: 15, TotalError: 16}
 """The steps that report what the replay finds wrong with a secure sum."""
 _WITH_PROOFS = "have the bundle exported from an endpoint that gives proofs"
+_OWN_GENESIS = (
+    "; each study has a genesis of its own, which is not the consortium's: another member prints it with "
+    "`ledgerfed audit hashes --study NAME`"
+)
+_OTHER_END = (
+    "; that value moves on with the chain. To compare with another member, give --checkpoint in its place, "
+    "from that member's `{}`"
+)
 
 
 class Case:
@@ -228,7 +237,8 @@ def genesis(case: Case) -> str:
     same("the genesis model", event.model, config.genesis_model().hash())
     root = reputation_tree(case.reputations(), config.depth).root
     same("the reputation root of Genesis", event.reputations, root)
-    _as_trusted("the genesis transcript", event.transcript, case.trust.genesis_transcript)
+    remedy = _OWN_GENESIS * (config.charter is not None)
+    _as_trusted("the genesis transcript", event.transcript, case.trust.genesis_transcript, remedy)
     return to_hex(event.transcript) + _link(case)
 
 
@@ -318,11 +328,13 @@ def decisions(case: Case) -> str:
 
 # 12
 def final_transcript(case: Case) -> str:
-    """Check that the last transcript is the one on the chain, and that no anchor signed by a quorum
-    differs."""
+    """Check that the last transcript is the one on the chain, and that neither another member's checkpoint
+    nor an anchor signed by a quorum differs."""
     state = case.replay.state
     same("the last transcript", state.transcript, case.history.head.transcript)
-    _as_trusted("the last transcript", state.transcript, case.trust.final_transcript)
+    _as_trusted("the last transcript", state.transcript, case.trust.final_transcript, _other_end(case))
+    if case.trust.checkpoint is not None:
+        require_checkpoint(case.history.events, case.config, case.trust.checkpoint)
     return f"{to_hex(state.transcript)} at block {case.history.head.number}{_anchors(case)}"
 
 
@@ -330,8 +342,8 @@ def final_transcript(case: Case) -> str:
 def places(case: Case) -> str:
     """Check by block hashes that the chain has these events and that the contract held the last
     transcript."""
-    head = case.history.head
-    _as_trusted("the hash of the head block", head.hash, case.trust.block_hash)
+    head, remedy = case.history.head, _other_end(case) * (case.trust.blocks is None)
+    _as_trusted("the hash of the head block", head.hash, case.trust.block_hash, remedy)
     if (known := case.trust.blocks) is not None:
         _as_trusted("the hash of the head block", head.hash, known.get(head.number))
         for at in (event.at for event in case.history.events):
@@ -553,6 +565,14 @@ def _spelt(members: Sequence[bytes]) -> str:
     return ", ".join(to_hex(member) for member in members)
 
 
-def _as_trusted(what: str, found: object, trusted: object) -> None:
-    if trusted is not None:
+def _other_end(case: Case) -> str:
+    return _OTHER_END.format(Checkpoint.of(case.history.events).request(case.config))
+
+
+def _as_trusted(what: str, found: object, trusted: object, remedy: str = "") -> None:
+    if trusted is None:
+        return
+    try:
         same(f"{what} (against what you trust)", found, trusted)
+    except VerificationError as error:
+        raise VerificationError(f"{error}{remedy}") from None

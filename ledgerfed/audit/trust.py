@@ -22,7 +22,8 @@ class TrustInputs:
     `blocks` maps the numbers of all blocks with events to their hashes on a trusted chain. `predecessor` is
     the bundle of the federation that this one continues. `expects_anchors`: the second chain was read, so
     one of the `anchors` must count even if there is none. `earlier` are bundles with the shards that this one
-    lacks, since old rounds were moved into them; each shard is checked by its hash.
+    lacks, since old rounds were moved into them; each shard is checked by its hash. `checkpoint` is another
+    member's transcript after the bundle's last certified round; it says nothing of later events.
 
     `block_hash`, `blocks` and `contract_code_hash` need a bundle with proofs.
     """
@@ -38,10 +39,11 @@ class TrustInputs:
     predecessor: Path | None = None
     expects_anchors: bool = False
     earlier: tuple[Path, ...] = ()
+    checkpoint: bytes | None = None
 
     def __post_init__(self) -> None:
         hashes = ("genesis_transcript", "config_hash", "contract_code_hash", "final_transcript", "block_hash")
-        for name in hashes:
+        for name in (*hashes, "checkpoint"):
             value = getattr(self, name)
             if value is not None:
                 require_hash(name, value)
@@ -50,5 +52,6 @@ class TrustInputs:
 
     @property
     def pins_origin(self) -> bool:
-        """Whether the facts identify the federation: by its genesis, or by its configuration and members."""
-        return self.genesis_transcript is not None or None not in (self.config_hash, self.members)
+        """Whether the facts identify the federation: by genesis, checkpoint, or configuration and members."""
+        has_transcript = self.genesis_transcript is not None or self.checkpoint is not None
+        return has_transcript or None not in (self.config_hash, self.members)

@@ -13,6 +13,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from ledgerfed.audit import steps
+from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.audit.claims import CHARTER, EPSILON, RISK_SCORES
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.decisions import Progress
@@ -140,6 +141,8 @@ def verify_bundle(
         anchored=case.anchored,
         charter=case.charter,
         genesis=case.genesis.transcript if 5 in passed else None,
+        checkpoint=Checkpoint.of(case.history.events) if 6 in passed else None,
+        confirmed=trust.checkpoint is not None and 12 in passed,
         manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
         updates=_updates(case) if is_valid else (),
     )
