@@ -36,6 +36,8 @@ from ledgerfed.store.indexer import Finality, observe
 EXAMPLES = Path(__file__).parents[1] / "api" / "ledgerfed_api" / "examples.json"
 PATHS = {
     "getFederation": "",
+    "getAbi": "/abi",
+    "listUpdateRows": "/updates?verdict=rejected",
     "listRounds": "/rounds?limit=1",
     "getRound": "/rounds/1",
     "listUpdates": "/rounds/1/updates?limit=2",
@@ -82,6 +84,8 @@ def examples() -> str:
     answers |= _of_a_consortium()
     assert all(answer.status_code == 200 for answer in answers.values())
     bodies = {name: answer.json() for name, answer in sorted(answers.items())}
+    abi = bodies["getAbi"]["abi"]
+    abi[:] = [entry for entry in abi if entry.get("name") == "verify_inclusion"]  # one entry shows the form
     return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
 
 

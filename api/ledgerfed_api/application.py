@@ -41,6 +41,7 @@ from ledgerfed_api.routes import (
     studies,
     sums,
     trail,
+    updates,
 )
 from ledgerfed_api.settings import Settings
 from ledgerfed_api.study_apps import StudyApps, StudyDispatch
@@ -122,6 +123,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         results,
         sums,
         proofs,
+        updates,
         trail,
         live,
         operation,

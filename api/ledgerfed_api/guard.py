@@ -46,8 +46,8 @@ _OPEN_UNDER: Final = ("/static/", "/problems/")
 _WITHOUT_TOTALS: Final = re.compile(
     r"/(|overview|history|peers|search|banner|trail|results|sums|docs|report\.\w+|v1/history)"
     r"|/rounds(/[^/]+)?|/members/[^/]+|(/v1)?/studies(/.*)?|/v1/federations(/[^/]+)?"
-    r"|/v1/federations/[^/]+/(results|nodes|epochs|owner|disputes|sums|proofs|audit|events)(/.*)?"
-    r"|/v1/federations/[^/]+/rounds(/[^/]+(/(updates|scores|certificates?))?)?"
+    r"|/v1/federations/[^/]+/(results|nodes|epochs|owner|disputes|sums|proofs|audit|events|updates|abi)(/.*)?"
+    r"|/v1/federations/[^/]+/rounds(/[^/]+(/(updates(/[^/]+)?|scores|certificates?))?)?"
 )
 _ONLY_RELEASED: Final = (
     "this key reads statistics only as they are released, under /results; exact totals need one from "

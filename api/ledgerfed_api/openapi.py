@@ -29,7 +29,7 @@ TAGS = [
         "description": "Secure aggregation: each sum's roster and faults, and the privacy budget",
     },
     {"name": "proofs", "description": "Merkle proofs against what stands on chain"},
-    {"name": "audit", "description": "Every event of the contract, forks included"},
+    {"name": "audit", "description": "Every update, and every event of the contract, forks included"},
     {"name": "operation", "description": "Health of this server, and its problem codes"},
     {"name": "dashboard", "description": "The pages for people, and their files"},
 ]
@@ -111,6 +111,8 @@ def _describe_problems(operation: dict[str, Any], path: str) -> None:
         wanted = wanted | disagreeing | {"413": "The request is too large"}
     if path.startswith(_OWN) or operation["tags"] == ["dashboard"]:
         wanted = wanted | {"404": _PROBLEMS["404"]} | _EVERYWHERE
+    if "{federation}" in path:
+        wanted = wanted | {"409": "Several federations here have this name or address"}
     if not is_open(path):
         operation["security"] = [{}, {"readerKey": []}]
         wanted = wanted | {

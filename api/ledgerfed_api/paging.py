@@ -10,7 +10,7 @@ import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Generic, TypeVar
-from urllib.parse import urlencode
+from urllib.parse import quote, urlencode
 
 from fastapi import Depends, Query, Request
 
@@ -68,7 +68,7 @@ def page_request(
 ) -> PageRequest:
     """Read `limit` and `cursor`; every other parameter is a filter."""
     filters = [(k, v) for k, v in request.query_params.multi_items() if k not in ("limit", "cursor")]
-    return PageRequest(request.url.path, urlencode(sorted(filters)), limit, cursor)
+    return PageRequest(quote(request.scope["path"]), urlencode(sorted(filters)), limit, cursor)
 
 
 def whole_request(

@@ -6,15 +6,17 @@ from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from datetime import UTC, datetime
 from math import ldexp
-from typing import Any, Final, cast
+from typing import Any, Final
 
-from ledgerfed.audit.conduct import conduct_of, is_refusal
+from ledgerfed.audit.conduct import conduct_of
 from ledgerfed.audit.networks import layout_of
+from ledgerfed.audit.updates import UpdateRow
+from ledgerfed.audit.updates import verdict_of as verdict_of
 from ledgerfed.consensus import scheme_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
@@ -42,6 +44,7 @@ TASKS: Final = {
     CONSORTIUM: CONSORTIUM,
 }
 """The value of the field `task` for each built-in task."""
+_TIME: Final = "%Y-%m-%dT%H:%M:%SZ"
 
 
 def federation(view: View) -> schemas.Federation:
@@ -123,11 +126,6 @@ def hidden_sum(view: View, opened: Mapping[str, Any]) -> schemas.Sum:
     return schemas.Sum(**named | {"faults": [*map(view.named, opened["faults"])], "descent": descent})
 
 
-def verdict_of(reason: Reason) -> schemas.Verdict:
-    """Return what became of an update with this reason."""
-    return "rejected" if is_refusal(reason) else cast(schemas.Verdict, conduct_of(reason))
-
-
 def _rejection(found: Verdict, member: str | None) -> schemas.Rejection:
     reason = found.reason
     return schemas.Rejection(
@@ -197,6 +195,19 @@ def update(evidence: RoundEvidence, verdict: Verdict, name: Named = lambda _: No
         weight=verdict.weight,
         weight_value=verdict.weight / ONE,
         measures=dict(verdict.measures),
+    )
+
+
+def update_row(view: View, row: UpdateRow) -> schemas.UpdateRow:
+    """Return a row of the table of updates."""
+    values = row.values(view.name)
+    time = values.pop("time_utc").strftime(_TIME)
+    return schemas.UpdateRow(
+        **values,
+        time=time,
+        weight=row.weight,
+        reputation_before=row.reputation_before,
+        reputation_after=row.reputation_after,
     )
 
 
@@ -309,7 +320,7 @@ def trail_entry(view: View, record: TrailRecord) -> schemas.TrailEntry:
         block_number=record.block_number,
         block_hash=to_hex(record.block_hash),
         timestamp=record.timestamp,
-        time=time.strftime("%Y-%m-%dT%H:%M:%SZ"),
+        time=time.strftime(_TIME),
         transaction=to_hex(record.tx_hash),
         log_index=record.log_index,
         kind=record.kind,

@@ -2,7 +2,7 @@
 
 - final: strong ETag of the round's transcript, `immutable`; the bytes of the first answer are kept;
 - not final: weak ETag of the bytes, `no-cache`: a client may keep it, but must ask whether it still stands;
-- a name that moves (head, latest, finalized) is never immutable, whatever it points to.
+- a name that moves (head, latest, finalized, a federation's name) is never immutable, whatever it points to.
 
 What is immutable is answered from memory from then on, and what a client holds already with 304 (`memory`).
 """
@@ -40,7 +40,7 @@ def reply(
         return reply_live(build())
     headers = {
         "ETag": f'"{found.transcript.hex()}.{REVISION}"',
-        "Cache-Control": "no-cache" if name in _MOVING else IMMUTABLE,
+        "Cache-Control": "no-cache" if _moves(view, name) else IMMUTABLE,
     }
     key = f"{resource}.{REVISION}"
     stored = find_response(view.connection, view.id, found.transcript, key)
@@ -53,7 +53,7 @@ def reply(
 
 def reply_document(view: View, found: RoundRecord, name: str, digest: bytes) -> Response:
     """Answer with a document exactly as it was hashed; raises NotFoundError when it is not here."""
-    final = view.is_final(found) and name not in _MOVING
+    final = view.is_final(found) and not _moves(view, name)
     headers = {"ETag": f'"{to_hex(digest)}"', "Cache-Control": IMMUTABLE if final else "no-cache"}
     return Response(view.store.blobs.get(digest), 200, headers, JSON)
 
@@ -64,6 +64,10 @@ def reply_live(document: BaseModel) -> Response:
     etag = f'W/"{hashlib.sha256(body).hexdigest()[:32]}"'
     headers = {"ETag": etag, "Cache-Control": "no-cache"}
     return Response(body, 200, headers, JSON)
+
+
+def _moves(view: View, name: str) -> bool:
+    return view.is_by_name or name in _MOVING
 
 
 def _bytes(document: BaseModel) -> bytes:

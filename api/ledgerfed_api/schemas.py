@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from ledgerfed.audit.conduct import Conduct
 from ledgerfed.audit.results.descent_progress import SumKind
 from ledgerfed.audit.sums import FaultKind
+from ledgerfed.audit.updates import MemberVerdict, RowVerdict
 
 Hash = Annotated[str, Field(pattern="^0x[0-9a-f]{64}$", examples=["0x" + "5e" * 32])]
 Address = Annotated[str, Field(pattern="^0x[0-9a-f]{40}$", examples=["0x" + "5f" * 20])]
@@ -25,7 +26,7 @@ Sentinel = Literal["NOT_HELD", "GATED"]
 Phase = Literal["GENESIS", "OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED", "DISPUTED"]
 Task = Literal["forecast", "risk", "network", "statistics"]
 Mode = Literal["open", "secure-sum"]
-Verdict = Literal["admitted", "rejected", "missing", "not-drawn"]
+Verdict = MemberVerdict
 _SCALED = "`score` on a scale from 0 to 1; below 0.5, the update does harm"
 _VERDICT = (
     "rejected: it failed a check, or a fault is proven; missing: no update came, or too few of its shares, "
@@ -511,6 +512,53 @@ class Update(Schema):
     measures: dict[str, int] = Field(
         description="The integers that the gates looked at", examples=[{"distance": 1734}]
     )
+
+
+class UpdateRow(Schema):
+    """One member's update in one round. In the row of a whole round, all that is a member's is null."""
+
+    round: int
+    member: Name
+    update_hash: Hash | None = Field(description="Null unless the member opened a commitment")
+    verdict: RowVerdict = Field(
+        description=f"{_VERDICT}. Of a whole round: aborted, or unknown if its documents are not here"
+    )
+    reason: str | None = Field(description="The reason's code, for programs", examples=["V7:outlier"])
+    reason_words: str = Field(description="The reason for people; its wording may change")
+    weight_value: float | None = Field(description="The factor on the update; for a network, its share")
+    reputation_before_value: Share | None = Field(
+        description="As a trainer; null while the documents of the round before are not here"
+    )
+    reputation_after_value: Share | None
+    transaction: Hash = Field(description="The transaction that certified or aborted the round")
+    block_number: int = Field(description="The block of `transaction`")
+    time: str = Field(description="The time of that block, in UTC", examples=["2026-01-01T00:00:00Z"])
+    commit_transaction: Hash | None = Field(
+        description="The transaction that sealed the commitment, or forced it in; null without a commitment"
+    )
+    node: int | None = Field(description="The member's registry index")
+    weight: Q16 | None
+    reputation_before: Q16 | None
+    reputation_after: Q16 | None
+
+
+class UpdateTable(Page):
+    """Updates, oldest round first."""
+
+    items: list[UpdateRow]
+    notes: list[str] = Field(description="What the rows mean under secure aggregation")
+
+
+class ContractAbi(Schema):
+    """What a client needs to call a federation's contract, and to read its events."""
+
+    chain_id: int
+    address: str = Field(
+        pattern="^0x[0-9a-fA-F]{40}$", description="With the checksum of EIP-55, which web3.py demands"
+    )
+    contract_version: int
+    first_block: int = Field(description="The contract has no event before this block")
+    abi: list[dict[str, Any]] = Field(description="The JSON ABI of this version of the contract")
 
 
 class UpdateList(Page):

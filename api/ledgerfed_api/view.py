@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Any
 
@@ -36,17 +37,22 @@ from ledgerfed.store.reading import (
     read_rounds,
 )
 from ledgerfed.store.records import Checkpoint, FederationRecord, RoundRecord
+from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api.cursors import CursorKey
 from ledgerfed_api.problems import IndexingError
 from ledgerfed_api.schemas import Meta
 from ledgerfed_api.settings import Settings
 
 Named = Callable[[int], str | None]
+_ADDRESS = re.compile("0x[0-9a-fA-F]{40}")
 
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """What a route reads from. `state` is the federation's after the block that the index has `reached`."""
+    """What a route reads from. `state` is the federation's after the block that the index has `reached`.
+
+    `is_by_name`: the request gave the federation's name, which may later mean another federation.
+    """
 
     store: Store
     connection: Connection
@@ -54,6 +60,7 @@ class View:
     reached: Checkpoint | None
     state: FederationState
     names: tuple[str, ...]
+    is_by_name: bool = False
 
     @property
     def id(self) -> int:
@@ -311,13 +318,17 @@ class Desk:
 
     @contextmanager
     def look(self, contract: str) -> Iterator[View]:
-        """Yield a view of the federation at a contract's address, on one snapshot.
+        """Yield a view of the federation at a contract's address, or with this name, on one snapshot.
 
         Raises:
             NotFoundError: this server shows no such federation.
-            ConflictError: it shows two, on two chains.
+            ConflictError: it shows two, on two chains or with one name.
+            InvalidValueError: it is no name here, and a malformed address.
         """
         with self.read() as connection:
+            if not _ADDRESS.fullmatch(contract):
+                yield self._named(connection, contract)
+                return
             matching = [r for r in self.served(connection) if _contract(r) == contract.lower()]
             if not matching:
                 raise NotFoundError(f"the federation {contract} is not known here; see /v1/federations")
@@ -327,6 +338,23 @@ class Desk:
                     "start the server with LEDGERFED_FEDERATION=<chain id>:<contract>"
                 )
             yield self.view(connection, matching[0])
+
+    def _named(self, connection: Connection, name: str) -> View:
+        folder = self.settings.workspace
+        is_own_study = is_study(folder) and name == study_name(folder)  # a site's name may have a suffix
+        views = [self.view(connection, record) for record in self.served(connection)]
+        matching = [view for view in views if is_own_study or view.title == name]
+        if len(matching) > 1:
+            addresses = ", ".join(_contract(view.record) for view in matching)
+            raise ConflictError(f"several federations are called {name!r}; give an address: {addresses}")
+        if matching:
+            return replace(matching[0], is_by_name=True)
+        if name.startswith("0x"):
+            raise InvalidValueError(f"an address is 0x and 40 hex digits, got {name!r}; see /v1/federations")
+        raise NotFoundError(
+            f"no federation here is called {name!r}; /v1/federations has the names, and /v1/studies the "
+            "paths of studies"
+        )
 
     @contextmanager
     def newest(self) -> Iterator[View]:

@@ -5,6 +5,7 @@ The demo, the dashboard, REST, the report and `updates.csv` all show these rows.
 Rules:
 - a certified round has a row for each registry index, from the certificate that stands;
 - an aborted round has one row without a member: the ledger has the root of its commitments, and no verdict;
+- so has a certified round whose documents an index lacks, with the verdict `unknown`; no bundle has one;
 - an idle pause and a round under way have none;
 - a row holds only what the chain and the certified documents hold. Under secure aggregation the update hash
   is that of the member's public entry, its commitments and proofs, and every summand has the weight 1.
@@ -14,9 +15,10 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, Final, Literal
 
 from ledgerfed.audit.conduct import Conduct, conduct_of
@@ -26,14 +28,14 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
-from ledgerfed.protocol.replay.events import Aborted, Forced, LedgerEvent, Place, Sealed
+from ledgerfed.protocol.replay.events import Aborted, Certified, Forced, LedgerEvent, Place, Sealed
 from ledgerfed.protocol.replay.rounds import RoundTrace
 from ledgerfed.protocol.replay.words import Names
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 from ledgerfed.protocol.score import ONE
 
 MemberVerdict = Literal["admitted", "rejected", "missing", "not-drawn"]
-RowVerdict = Literal[MemberVerdict, "aborted"]
+RowVerdict = Literal[MemberVerdict, "aborted", "unknown"]
 Documents = tuple[Manifest, RoundEvidence]
 
 ON_HIDDEN: Final = (
@@ -68,7 +70,7 @@ _VERDICTS: Final[Mapping[Conduct, MemberVerdict]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpdateRow:
-    """One member's update in one round; an aborted round has no `node`, and nothing that a member has.
+    """One member's update in one round; the row of a whole round has no `node`, nor what a member has.
 
     `words` give the reason, to follow the member's name. `update_hash` is None unless the member opened its
     commitment. `weight` and the reputations as a trainer are in Q16. `committed` is the transaction that put
@@ -76,6 +78,7 @@ class UpdateRow:
     """
 
     round: int
+    verdict: RowVerdict
     words: str
     decided: Place
     committed: Place | None
@@ -86,12 +89,7 @@ class UpdateRow:
     reputation_before: int | None = None
     reputation_after: int | None = None
 
-    @property
-    def verdict(self) -> RowVerdict:
-        """What became of the update."""
-        return "aborted" if self.reason is None else verdict_of(self.reason)
-
-    def values(self, names: Names) -> dict[str, Any]:
+    def values(self, names: Callable[[int], str | None]) -> dict[str, Any]:
         """Return the row by `COLUMNS`, with hashes in hex and real numbers; what it lacks is None."""
         cells = (
             self.round,
@@ -116,7 +114,7 @@ def verdict_of(reason: Reason) -> MemberVerdict:
 
 
 def round_updates(
-    config: FederationConfig,
+    config: FederationConfig | None,
     *,
     members: Sequence[bytes],
     events: Sequence[LedgerEvent],
@@ -126,21 +124,23 @@ def round_updates(
     """Return the rows of a round that has ended, in registry order.
 
     Args:
-        config: that of any epoch, since none changes the scheme or the privacy mode.
+        config: that of any epoch, since none changes the scheme or the privacy mode; None if none is here.
         members: the addresses in the round's epoch.
-        events: the round's, in chain order, up to the certificate that stands or the abort.
-        documents: those of the certificate. Without them a certified round has no rows.
+        events: the round's, in chain order.
+        documents: those of the certificate that stands; None if they are not here.
         before: the reputations of the certified round before, or of genesis; None if they are not known.
     """
-    ended = events[-1]
-    sealed = next((event for event in events if isinstance(event, Sealed)), None)
+    ended = next(event for event in reversed(events) if isinstance(event, Certified | Aborted))
+    sealed = next((event for event in reversed(events) if isinstance(event, Sealed)), None)
     if sealed is None:
         return []
+    whole_round = partial(UpdateRow, round=ended.round, decided=ended.at, committed=sealed.at)
     if isinstance(ended, Aborted):
         words = f"the round was aborted with {sealed.n} commitments sealed; no update counted"
-        return [UpdateRow(round=ended.round, words=words, decided=ended.at, committed=sealed.at)]
-    if documents is None:
-        return []
+        return [whole_round(verdict="aborted", words=words)]
+    if documents is None or config is None:
+        words = "the round is certified, but its documents are missing or damaged here"
+        return [whole_round(verdict="unknown", words=words)]
     manifest, evidence = documents
     committed = {leaf.index: sealed.at for leaf in evidence.leaves}
     committed |= {event.index: event.at for event in events if isinstance(event, Forced)}
@@ -151,6 +151,7 @@ def round_updates(
             round=manifest.round,
             node=node,
             update_hash=hashes.get(node),
+            verdict=verdict_of(verdict.reason),
             reason=verdict.reason,
             words=_words(config, verdict, has_left=members[node] == VACANT),
             weight=verdict.weight,
@@ -204,6 +205,8 @@ def _words(config: FederationConfig, verdict: Verdict, *, has_left: bool) -> str
         return f"took part, and earned no reputation: its update had {why}"
     if was_excused(verdict):
         return "was admitted as a member with unlike data, although its update disagrees with the others"
+    if dict(verdict.measures).get("regret") and verdict.weight < ONE // 2:
+        return "passed the checks, with a score below the median"
     return "passed the checks" if verdict.weight else "passed the checks, and got no weight"
 
 

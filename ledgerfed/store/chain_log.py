@@ -161,11 +161,15 @@ def orphan_blocks(connection: Connection, federation: int, above: int) -> None:
     connection.execute(update(blocks).where(which).values(canonical=False))
 
 
-def canonical_events(connection: Connection, federation: int, after: int = -1) -> Iterable[LedgerEvent]:
-    """Yield every canonical event after block `after`, in chain order."""
+def canonical_events(
+    connection: Connection, federation: int, after: int = -1, *, round_number: int | None = None
+) -> Iterable[LedgerEvent]:
+    """Yield every canonical event after block `after`, or only those of one round, in chain order."""
     c = audit_trail.c
     wanted = (c.federation == federation, c.canonical, c.block_number > after)
     query = select(audit_trail).where(*wanted).order_by(c.block_number, c.log_index)
+    if round_number is not None:
+        query = query.where(c.round == round_number)
     for row in connection.execute(query):
         at = Place(row.block_number, row.block_hash, row.tx_hash, row.log_index, row.timestamp)
         yield make_event(row.kind, at, row.arguments)

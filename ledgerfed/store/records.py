@@ -11,6 +11,7 @@ from typing import Any
 
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash
+from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 
@@ -102,3 +103,8 @@ class ReputationRecord:
     vb: int
     quarantined_until: int
     salt: Hash | None = None
+
+    @property
+    def reputation(self) -> Reputation:
+        """The value that the ledger certified."""
+        return Reputation(Evidence(self.a, self.b), Evidence(self.va, self.vb), self.quarantined_until)

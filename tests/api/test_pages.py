@@ -143,8 +143,8 @@ def test_a_round_says_so_if_the_chain_does_not_tell_what_it_cost(served, show):
 def test_a_round_names_who_was_heard_and_who_signed(show):
     text = str(show("/rounds/2"))
     assert "Round 2: a new global model" in text
-    assert "West <b>&</b> Co sent a copy of another update" in text
-    assert "East sent no update" in text
+    assert re.search(r"West <b>&</b> Co 0x\w{64} rejected sent a copy of another update 0.000", text)
+    assert "East missing sent no update" in text
     assert "Signed by North" in text
     assert "Was this member's update among them? North" in text
     assert "Round 3: an idle pause" in str(show("/rounds/3"))

@@ -12,6 +12,7 @@ from support.harness.node_processes import called
 from support.statistics.shown_studies import ANALYSES, index, study_of, walk_of
 
 from ledgerfed.audit.results.study_text import NOT_FOR_PUBLICATION, RELEASED
+from ledgerfed.audit.updates import ON_HIDDEN
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.totals import progress_of
 from ledgerfed.store.privacy import keep_private
@@ -58,6 +59,17 @@ def test_a_key_reads_released_tables_unless_it_is_issued_for_exact_totals_and_sa
     assert RELEASED in client.get("/results", headers=outer).text
     refused = client.get(f"{path}/rounds/1/evidence", headers=outer)
     assert (refused.status_code, "--exact" in refused.json()["detail"]) == (403, True)
+
+
+def test_such_a_key_reads_the_table_of_updates_and_no_more_by_name_than_by_address(served):
+    client, path, issued = served
+    key = issued("journal")[0]
+    named = f"/v1/federations/{client.get(path, headers=key).json()['federation']['name']}"
+    for rest in ("/updates", "/audit/updates.csv", "/abi", "/rounds/1/updates/0"):
+        assert [client.get(named + rest, headers=one).status_code for one in (key, {})] == [200, 401]
+    assert client.get(f"{named}/rounds/1/evidence", headers=key).status_code == 403
+    table = client.get(f"{named}/updates", headers=key).json()
+    assert ({row["weight_value"] for row in table["items"]}, table["notes"]) == ({1}, [ON_HIDDEN])
 
 
 def test_no_route_gives_such_a_key_an_exact_total(served, walk):

@@ -148,6 +148,14 @@ def test_pages_and_lists_of_a_study_lead_only_to_that_study(site):
 
 
 @pytest.mark.slow
+def test_a_studys_name_leads_to_its_updates_only_within_a_keys_scope(site, pages):
+    client = site.reader(site.key("beta"))
+    assert len(pages(client, "/studies/beta/v1/federations/beta/updates?limit=1")) > 1
+    asked = (f"{base}/v1/federations/alpha/updates" for base in ("/studies/alpha", "/studies/beta", ""))
+    assert [client.get(path).status_code for path in asked] == [404, 404, 403]
+
+
+@pytest.mark.slow
 def test_the_dashboard_opens_on_the_studies_and_others_text_stays_text(rooted):
     client = rooted.member()
     assert f"ledgerfed study show delta --dir {rooted.home}" in client.get("/").text

@@ -14,6 +14,7 @@ from ledgerfed.audit.networks import COVERED
 from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.results.figures import RiskRound
 from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
+from ledgerfed.audit.updates import ON_HIDDEN, RowVerdict
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
@@ -36,7 +37,7 @@ from ledgerfed.store.reading import (
     read_rounds,
     read_trail,
 )
-from ledgerfed.store.records import RoundRecord
+from ledgerfed.store.records import RoundRecord, TrailRecord
 from ledgerfed.transport.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.networks import design_of, has_weights, training_finish
@@ -44,6 +45,7 @@ from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.history import MOST, history, reputation_chart, weight_chart
 from ledgerfed_api.pages.learning_curves import LearningCurves, learning_curves
 from ledgerfed_api.pages.peers import peer_graph
+from ledgerfed_api.pages.trail import EVENTS, trail_sections
 from ledgerfed_api.pages.words import (
     NOW,
     STEPS,
@@ -70,13 +72,13 @@ from ledgerfed_api.risk_figures import (
 from ledgerfed_api.statements import newest_statement
 from ledgerfed_api.studies import awaited, results_of, study_as_known
 from ledgerfed_api.sum_figures import sum_as_known, sum_figures, sum_of
+from ledgerfed_api.update_table import UpdateFilter, updates_of
 from ledgerfed_api.view import View
 
 ROUNDS: Final = 20
 """How many rounds a list shows at once."""
 LATELY: Final = 32
 """How many rounds the overview's heat map and charts show."""
-EVENTS: Final = 50
 FEW_METRICS: Final = 4
 MOST_METRICS: Final = 24
 """How many learning curves the overview shows, and the history."""
@@ -103,7 +105,7 @@ class Page:
     def frame(self) -> Context:
         """Return what every page shows."""
         contract = to_hex(self.view.record.federation.contract)
-        return frame_of(self.view.config, contract) | {"name": self.name}
+        return frame_of(self.view.config, contract) | {"name": self.name, "on_hidden": ON_HIDDEN}
 
     def known(self) -> dict[str, str]:
         """Return values of the API's parameters that lead to something in this federation."""
@@ -187,7 +189,7 @@ class Page:
             "opened": sum_of(view, found),
             "given_up": view.is_hidden and found.number in view.state.given_up,
             "when": self._when(found.ended_block),
-            "updates": [(self.name(v.index), v.index, *shown_verdict(v)) for v in view.verdicts(found)],
+            "updates": updates_of(view, found),
             "root": None if found.root is None else to_hex(found.root),
             "sealed": [] if evidence is None else [(self.name(node), node) for node in _sealed(evidence)],
             "chain": view.record.federation.chain_id,
@@ -263,14 +265,9 @@ class Page:
     def member(self, number: int) -> Context:
         """Return how a member fared: its reputation over time and what became of its updates."""
         view = self.view
-        rounds = read_rounds(view.connection, view.id, after=None, limit=ROUNDS)
-        verdicts = [
-            (found.number, self._when(found.ended_block), *shown_verdict(verdict))
-            for found in rounds
-            for verdict in view.verdicts(found)[number : number + 1]
-        ]
         keys = [address for _, address in view.state.keys_of(number)]
         certified = certified_rounds(view, None, MOST)[::-1]
+        own = UpdateFilter(node=number)
         newest = self._members()[number]["reputation"]
         return {
             "node": number,
@@ -278,7 +275,7 @@ class Page:
             "left": keys[-1] == VACANT,
             "removed": number in view.state.out,
             "address": to_hex([key for key in keys if key != VACANT][-1]),
-            "verdicts": verdicts,
+            "updates": [row for found in certified[::-1][:ROUNDS] for row in updates_of(view, found, own)],
             "said": self._said(number),
             "reputation": newest,
             "size": view.newest_config().size_of(number) if view.has_plan else None,
@@ -292,28 +289,38 @@ class Page:
         asked = questions(self.view.config)
         return [(title, answers[key]) for key, title in asked.items() if answers.get(key)]
 
-    def trail(self, kind: str | None, round_number: int | None, after: EventPlace | None) -> Context:
-        """Return events of the ledger, oldest first."""
+    def trail(
+        self,
+        kind: str | None,
+        round_number: int | None,
+        after: EventPlace | None,
+        *,
+        node: int | None = None,
+        verdict: RowVerdict | None = None,
+    ) -> Context:
+        """Return events of the ledger and the rounds' updates, oldest first."""
+        wanted = UpdateFilter(node=node, verdict=verdict, round=round_number)
+        sections, last = trail_sections(self.view, kind, wanted, after)
+        filters = {"member": node, "verdict": verdict, "round": round_number}
+        return {
+            "sections": [(one.round, [*map(self._event, one.events)], one.updates) for one in sections],
+            "nodes": range(len(self.view.state.members)),
+            "filters": {key: value for key, value in filters.items() if value is not None},
+            "kind": kind,
+            "more": last and event_name(last),
+        }
+
+    def _event(self, event: TrailRecord) -> Context:
         view = self.view
-        found = read_trail(
-            view.connection, view.id, after=after, limit=EVENTS, kind=kind, round_number=round_number
-        )
-        events = [
-            {
-                "when": _time(event.timestamp),
-                "round": event.round,
-                "words": told(
-                    event.kind, event.arguments, self.name, hidden=view.is_hidden, planned=view.has_plan
-                ),
-                "transaction": to_hex(event.tx_hash),
-                "block": event.block_number,
-                "canonical": event.canonical,
-            }
-            for event in found
-        ]
-        last = found[-1] if len(found) == EVENTS else None
-        more = last and event_name(last)
-        return {"events": events, "kind": kind, "of_round": round_number, "more": more}
+        return {
+            "when": _time(event.timestamp),
+            "words": told(
+                event.kind, event.arguments, self.name, hidden=view.is_hidden, planned=view.has_plan
+            ),
+            "transaction": to_hex(event.tx_hash),
+            "block": event.block_number,
+            "canonical": event.canonical,
+        }
 
     def _health(self, head: RoundRecord | None, last: Context | None) -> tuple[str, bool]:
         reached = self.view.reached

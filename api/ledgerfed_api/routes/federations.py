@@ -1,4 +1,4 @@
-"""Federations and their bundle."""
+"""Federations, with their contract's ABI and their bundle."""
 
 from __future__ import annotations
 
@@ -6,10 +6,12 @@ import json
 import zipfile
 from pathlib import Path
 
+from eth_utils.address import to_checksum_address
 from fastapi import APIRouter
 from fastapi.responses import FileResponse, Response
 
 from ledgerfed.errors import NotFoundError
+from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.node.runtime.studies.final_bundle import FINAL
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
@@ -18,7 +20,7 @@ from ledgerfed_api import present
 from ledgerfed_api.paging import WholeAsked, cut_list
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
-from ledgerfed_api.schemas import FederationAnswer, FederationList
+from ledgerfed_api.schemas import ContractAbi, FederationAnswer, FederationList
 
 router = APIRouter(prefix="/v1/federations", tags=["federations"])
 _ZIP = "application/zip"
@@ -41,6 +43,21 @@ def get_federation(desk: DeskOf, federation: FederationId) -> Response:
     """What it was deployed with, and where it stands."""
     with desk.look(federation) as view:
         return reply_live(FederationAnswer(federation=present.federation(view), meta=view.meta()))
+
+
+@router.get("/{federation}/abi", response_model=ContractAbi, summary="The contract's address and ABI")
+def get_abi(desk: DeskOf, federation: FederationId) -> Response:
+    """For web3.py, ethers or viem, in the version that this federation has deployed."""
+    with desk.look(federation) as view:
+        record = view.record
+    document = ContractAbi(
+        chain_id=record.federation.chain_id,
+        address=to_checksum_address(record.federation.contract),
+        contract_version=record.contract.version,
+        first_block=record.first_block,
+        abi=[*round_ledger(record.contract).abi],
+    )
+    return reply_live(document)
 
 
 @router.get(

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal
 from fastapi import APIRouter, Path, Query, Request
 from fastapi.responses import HTMLResponse, JSONResponse, Response
 
+from ledgerfed.audit.updates import RowVerdict
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import base_of, may_read, person_of, require_home, require_reader
 from ledgerfed_api.access import is_at_home as is_at_home  # a release had it here
@@ -27,13 +28,13 @@ from ledgerfed_api.paging import WholeAsked
 from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.present_forecasts import forecasts_page, models_page
 from ledgerfed_api.replies import JSON
-from ledgerfed_api.routes.parameters import DeskOf, StudyName, member_of
+from ledgerfed_api.routes.parameters import ROUND_PATTERN, DeskOf, StudyName, member_of
 from ledgerfed_api.view import Desk
 
 router = APIRouter(route_class=PageRoute)
 _PAGE: dict[str, Any] = {"tags": ["dashboard"], "response_class": HTMLResponse}
 _OWN: dict[str, Any] = {"tags": ["forecasts"], "response_class": JSONResponse}
-_ROUND: dict[str, Any] = {"pattern": "^([0-9]{1,10}|head|latest|finalized|genesis|0x[0-9a-fA-F]{64})$"}
+_ROUND: dict[str, Any] = {"pattern": ROUND_PATTERN}
 """Only described: `View.round` refuses other names, and says which there are."""
 Before = Annotated[int | None, Query(ge=1, lt=1 << 32, description="Only rounds below this number")]
 _WRITING = Lock()
@@ -150,14 +151,19 @@ def show_trail(
     after: Annotated[
         str | None, Query(json_schema_extra={"pattern": "^[0-9]{1,9}-[0-9a-f]{64}-[0-9]{1,9}$"})
     ] = None,
+    member: Annotated[str, Query(max_length=64, description="Only this member's updates and events")] = "",
+    verdict: Annotated[Literal[RowVerdict, ""], Query(description="Only updates with this verdict")] = "",
 ) -> Response:
-    """Every event of the ledger in a sentence."""
+    """Every event of the ledger in a sentence, and each update under its round."""
     if of_round and (not of_round.isdecimal() or len(of_round) > 9):
         raise InvalidValueError(f"a round is a number, got {of_round!r}")
     number = int(of_round) if of_round else None
     with _page(request, desk) as page:
-        context = page.trail(kind or None, number, None if after is None else event_place(after))
-        context["signed"] = signed_events(request, desk) if not (kind or of_round or after) else []
+        node = member_of(page.view, member) if member else None
+        place = None if after is None else event_place(after)
+        context = page.trail(kind or None, number, place, node=node, verdict=verdict or None)
+        is_narrowed = kind or after or context["filters"]
+        context["signed"] = [] if is_narrowed else signed_events(request, desk)
         context["reports"] = _writes_reports(request) is not None
         return _rendered(request, page, "trail.html", context)
 

@@ -12,6 +12,7 @@ from ledgerfed.protocol.hashing import from_hex
 from ledgerfed_api.study_directory import StudyDirectory
 from ledgerfed_api.view import Desk, View
 
+ROUND_PATTERN = "^([0-9]{1,10}|head|latest|finalized|genesis|0x[0-9a-fA-F]{64})$"
 _ADDRESS = re.compile("0x[0-9a-fA-F]{40}")
 _INDEX = re.compile("[0-9]{1,7}")
 
@@ -29,15 +30,16 @@ StudiesOf = Annotated[StudyDirectory, Depends(_studies)]
 FederationId = Annotated[
     str,
     Path(
-        pattern="^0x[0-9a-fA-F]{40}$",
-        description="Address of the contract",
+        min_length=1,
+        max_length=128,
+        description="Address of the contract, or the federation's name if no other here has it",
         examples=["0x5fbdb2315678afecb367f032d93f642f64180aa3"],
     ),
 ]
 RoundId = Annotated[
     str,
     Path(
-        pattern="^([0-9]{1,10}|head|latest|finalized|genesis|0x[0-9a-fA-F]{64})$",
+        pattern=ROUND_PATTERN,
         description="A number, head, latest (the newest with a model), finalized, genesis, or a transcript",
         examples=["finalized"],
     ),
@@ -58,7 +60,7 @@ RoundQuery = Annotated[
     str,
     Query(
         alias="round",
-        pattern="^([0-9]{1,10}|head|latest|finalized|genesis|0x[0-9a-fA-F]{64})$",
+        pattern=ROUND_PATTERN,
         description="The round, as in a path",
         examples=["3"],
     ),

@@ -9,9 +9,9 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY, to_hex
 from ledgerfed.protocol.merkle import PositionalTree, build_tree, verify_inclusion
-from ledgerfed.protocol.reputation import Evidence, Reputation, reputation_tree
+from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.store.reading import last_reputation_round, read_reputations, unfinished_rounds
-from ledgerfed.store.records import ReputationRecord, RoundRecord
+from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import present
 from ledgerfed_api.replies import reply, reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, NodeQuery, RoundQuery
@@ -123,7 +123,7 @@ def _reputation_proof(view: View, found: RoundRecord, node: int) -> ReputationPr
     if decided is None and found.number > 0:
         raise NotFoundError(f"the manifest of round {found.number} is not here; ask again later")
     depth = view.begun().depth
-    values = [_value(record) for record in records]
+    values = [record.reputation for record in records]
     verdict = None if decided is None else decided.verdicts[node]
     results = [EMPTY] * len(values) if decided is None else [v.result for v in decided.verdicts]
     leaves = {index: value.leaf(index, results[index]) for index, value in enumerate(values)}
@@ -154,7 +154,3 @@ def _siblings(tree: PositionalTree, root: bytes, leaves: dict[int, bytes], node:
 def _require_position(node: int, depth: int) -> None:
     if node >= 1 << depth:
         raise NotFoundError(f"the tree has {1 << depth} positions, there is no position {node}")
-
-
-def _value(record: ReputationRecord) -> Reputation:
-    return Reputation(Evidence(record.a, record.b), Evidence(record.va, record.vb), record.quarantined_until)

@@ -1,14 +1,16 @@
-"""The audit trail: every event that the contract emitted, forks included."""
+"""The audit trail: every event that the contract emitted, forks included; events and updates as files."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from threading import Lock
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 from fastapi import APIRouter, Path, Query
 from fastapi.responses import Response
 
-from ledgerfed.data.tables.write import encode_table
+from ledgerfed.audit.updates import update_columns
+from ledgerfed.data.tables.write import Columns, encode_table
 from ledgerfed.errors import StoreError
 from ledgerfed.protocol.replay.words import event_columns, namer
 from ledgerfed.store.chain_log import canonical_events
@@ -17,7 +19,9 @@ from ledgerfed_api import present
 from ledgerfed_api.paging import Key, PageAsked, cut
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
+from ledgerfed_api.routes.updates import FilterAsked
 from ledgerfed_api.schemas import Trail
+from ledgerfed_api.update_table import read_updates
 
 router = APIRouter(prefix="/v1/federations/{federation}/audit", tags=["audit"])
 Kind = Literal[
@@ -40,8 +44,13 @@ Kind = Literal[
 TableEnding = Annotated[Literal["csv", "parquet"], Path(description="The kind of file", examples=["csv"])]
 WAIT_SECONDS = 5.0
 _WRITING = Lock()
-"""One table at a time: each holds all events in memory, and anybody may ask for it."""
+"""One table at a time: each holds all its rows in memory, and anybody may ask for it."""
 _TABLES = {"csv": "text/csv", "parquet": "application/vnd.apache.parquet"}
+_CONTENT = {kind: {"schema": {"type": "string"}} for kind in _TABLES.values()}
+_FILE: dict[str, Any] = {
+    "response_class": Response,
+    "responses": {200: {"description": "The file", "content": _CONTENT}},
+}
 
 
 @router.get("/trail", response_model=Trail, summary="Every event, with block, transaction and time")
@@ -76,30 +85,40 @@ def list_trail(
         return reply_live(document)
 
 
-@router.get(
-    "/events.{ending}",
-    response_class=Response,
-    responses={
-        200: {
-            "description": "The file",
-            "content": {kind: {"schema": {"type": "string"}} for kind in _TABLES.values()},
-        }
-    },
-    summary="The same as a table, for spreadsheets and data frames",
-)
+@router.get("/events.{ending}", summary="The same as a table, for spreadsheets and data frames", **_FILE)
 def get_event_table(desk: DeskOf, federation: FederationId, ending: TableEnding) -> Response:
     """One row an event: when, in which round, what happened, whom it is about. What forks took back is not
     in it."""
-    if not _WRITING.acquire(timeout=WAIT_SECONDS):
-        raise StoreError("other tables of events are being written; try again in a minute")
-    try:
+
+    def columns() -> Columns:
         with desk.look(federation) as view:
             events = canonical_events(view.connection, view.id)
-            columns = event_columns(events, namer(view.names), hidden=view.is_hidden, planned=view.has_plan)
-        table = encode_table(f".{ending}", columns)
+            return event_columns(events, namer(view.names), hidden=view.is_hidden, planned=view.has_plan)
+
+    return _table_file("events", ending, columns)
+
+
+@router.get("/updates.{ending}", summary="Every update as a table, for spreadsheets and data frames", **_FILE)
+def get_update_table(
+    desk: DeskOf, federation: FederationId, ending: TableEnding, filter_in: FilterAsked
+) -> Response:
+    """The rows of the federation's `updates`, with the same filters, in one file."""
+
+    def columns() -> Columns:
+        with desk.look(federation) as view:
+            return update_columns(read_updates(view, filter_in(view)), namer(view.names))
+
+    return _table_file("updates", ending, columns)
+
+
+def _table_file(stem: str, ending: str, columns: Callable[[], Columns]) -> Response:
+    if not _WRITING.acquire(timeout=WAIT_SECONDS):
+        raise StoreError("other tables are being written; try again in a minute")
+    try:
+        table = encode_table(f".{ending}", columns())
     finally:
         _WRITING.release()
-    headers = {"Cache-Control": "no-cache", "Content-Disposition": f'attachment; filename="events.{ending}"'}
+    headers = {"Cache-Control": "no-cache", "Content-Disposition": f'attachment; filename="{stem}.{ending}"'}
     return Response(table, 200, headers, _TABLES[ending])
 
 
