@@ -1,10 +1,11 @@
 """Check an audit bundle of a federation without ledgerfed, by protocol.md and protocol/, and nothing else.
 
     pip install pycryptodome btclib-secp256k1
-    python verify_bundle.py bundle.zip --genesis 0x… --block 0x… --code runtime.txt
+    python verify_bundle.py bundle.zip --genesis 0x… --checkpoint 0x… --code runtime.txt
 
 Give what you know from somebody else than the author of the bundle:
 --genesis     the transcript with which the federation began, from any member;
+--checkpoint  the transcript after the bundle's last certified round, from any member;
 --block       the hash of the block at which the bundle was made, from any explorer of the chain;
 --transcript  what the contract held at that block; it takes the place of --block if the bundle has no proofs;
 --code        what `vyper -f bytecode_runtime contracts/RoundLedger.vy` printed when you compiled the
@@ -3550,6 +3551,7 @@ def check_trust(known, found, has_proofs):
     end = "block" if has_proofs and not known["transcript"] else "transcript"
     questions = {
         "genesis": "this is the federation that you mean",
+        "checkpoint": "nothing up to the bundle's last certified round was invented or left out",
         "block": "the chain has the newest block, so nothing was cut off",
         "transcript": "the contract held the last transcript, so nothing was invented or cut off",
         "code": "the contract is the one that you know, and kept its rules",
@@ -3717,7 +3719,7 @@ def check_charter(config, chain, charter, later):
     yield from (("SKIPPED", question) for question in LEFT_OPEN_OF_CHARTERS)
 
 
-def verify(path, genesis="", block="", code="", transcript=""):
+def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
     """Yield a status and a sentence for each part of a bundle; raise one of BROKEN where it fails."""
     told, files, blobs, shards = read_archive(path)
     yield "PASS", f"{len(files) + len(shards)} files are whole"
@@ -3759,6 +3761,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
     found = reputation_root(rows, [EMPTY] * founders, config["depth"])
     same("the first reputations", found, first["reputations"])
     given = {"genesis": genesis, "block": block, "code": code, "transcript": transcript}
+    given["checkpoint"] = checkpoint
     trusted = {option: from_hex(option, text) for option, text in given.items()}
     is_first = H(trusted["code"]) == FIRST_CONTRACT if code else "proofs.rlp" not in files
     trusted["code"] = trusted["code"] and H(trusted["code"] + words(*fixed))
@@ -3766,6 +3769,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
     same("the last transcript", t, head["transcript"])
     found = {
         "genesis": first["transcript"],
+        "checkpoint": (rounds[-1]["end"] if rounds else first)["transcript"],
         "block": head["hash"],
         "code": chain["code_hash"],
         "transcript": t,
@@ -3848,7 +3852,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("bundle")
-    for name in ("genesis", "block", "transcript", "code"):
+    for name in ("genesis", "checkpoint", "block", "transcript", "code"):
         parser.add_argument(f"--{name}")
     options = vars(parser.parse_args())
     bundle, given = options.pop("bundle"), {name: text for name, text in options.items() if text is not None}

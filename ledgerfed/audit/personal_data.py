@@ -27,6 +27,11 @@ class PersonalData(Record):
     holds: str
     words: str
 
+    @property
+    def in_short(self) -> str:
+        """The first sentence, which says how to treat the bundle."""
+        return self.words.partition(". ")[0].removesuffix(".") + "."
+
 
 def personal_data(config: FederationConfig) -> PersonalData:
     """Return what the bundle of a federation shows. None is called anonymous."""

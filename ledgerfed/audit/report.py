@@ -218,7 +218,8 @@ class AuditReport:
     certified rounds, if the decisions were replayed. `study` has the results of the scheme `sum`, if no step
     failed. `charter` says who has agreed to a study of a consortium, if that step passed. `genesis` is the
     first transcript. `checkpoint` has the two hashes that another member can confirm, if step 6 passed; it is
-    `confirmed` if the trust inputs have the same. `updates` is the table of updates, if no step failed.
+    `confirmed` if the trust inputs have the same. `linked`: a predecessor's bundle was compared.
+    `updates` is the table of updates, if no step failed.
     """
 
     digest: bytes | None
@@ -247,6 +248,7 @@ class AuditReport:
     genesis: bytes | None = None
     checkpoint: Checkpoint | None = None
     confirmed: bool = False
+    linked: bool = False
     updates: tuple[UpdateRow, ...] = field(default=(), repr=False)
 
     @property
@@ -346,11 +348,19 @@ class AuditReport:
     @property
     def verdict(self) -> str:
         """The result in one line."""
+        return self._verdict(self._origin)
+
+    @property
+    def own_verdict(self) -> str:
+        """The same for a member that has checked its own bundle against the chain that it was read from."""
+        return self._verdict("against the chain as this site reads it")
+
+    def _verdict(self, origin: str) -> str:
         if (failed := self.failure) is not None:
             return f"REJECTED at step {failed.number} ({failed.title}): {failed.found}"
         certified = sum(r.phase == "certified" for r in self.rounds)
         rounds = f"VERIFIED: {len(self.rounds)} rounds, {certified} certified"
-        parts = (rounds, self.on_scores, self.on_task, self._origin)
+        parts = (rounds, self.on_scores, self.on_task, origin)
         return "; ".join(filter(None, parts))
 
     @property

@@ -142,6 +142,7 @@ def verify_bundle(
         charter=case.charter,
         genesis=case.genesis.transcript if 5 in passed else None,
         checkpoint=Checkpoint.of(case.history.events) if 6 in passed else None,
+        linked=trust.predecessor is not None and 5 in passed,
         confirmed=trust.checkpoint is not None and 12 in passed,
         manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
         updates=_updates(case) if is_valid else (),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, replace
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.audit_hashes import audit_hashes
 from ledgerfed.cli.output import emit, say
 from ledgerfed.errors import InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import require_spared
@@ -42,6 +44,9 @@ Earlier = Annotated[
     list[Path] | None,
     typer.Option(metavar="BUNDLE", help="A bundle that has a network's moved rounds; repeat it for several."),
 ]
+Updates = Annotated[
+    bool, typer.Option("--updates", help="Let the table have a row for each update, not for each event.")
+]
 
 if TYPE_CHECKING:
     from ledgerfed.audit.decisions import Progress
@@ -56,7 +61,7 @@ if TYPE_CHECKING:
 def audit_verify(
     bundle: Annotated[Path, typer.Argument(help="The audit bundle to verify.")],
     genesis: Annotated[
-        str | None, typer.Option(help="The genesis transcript that you know (0x, 32 bytes).")
+        str | None, typer.Option(help="The genesis hash, from another member (0x, 32 bytes).")
     ] = None,
     config_hash: Annotated[
         str | None, typer.Option(help="The configuration hash that you know (0x, 32 bytes).")
@@ -104,6 +109,18 @@ def audit_verify(
         typer.Option("--round", min=0, help="The round of --weights; 0 is genesis, default: the last."),
     ] = None,
     earlier: Earlier = None,
+    checkpoint: Annotated[
+        str | None,
+        typer.Option(help="The checkpoint hash of the bundle's last certified round, from another member."),
+    ] = None,
+    details: Annotated[
+        bool, typer.Option("--details", help="Also show what each check found, rounds, results and limits.")
+    ] = False,
+    updates: Updates = False,
+    directory: Annotated[
+        Path | None,
+        typer.Option("--dir", help="Your node's directory, if --rpc is for members only.", file_okay=False),
+    ] = None,
 ) -> None:
     """Verify an audit bundle offline.
 
@@ -114,17 +131,24 @@ def audit_verify(
 
     Example: ledgerfed audit verify bundle.zip  # Replay the whole history
 
-    Example: ledgerfed audit verify bundle.zip --genesis 0x… --block 0x…
-    # Also tie it to two hashes that you know from elsewhere
+    Example: ledgerfed audit verify bundle.zip --genesis 0x… --checkpoint 0x…
+    # Also confirm it with another member's `ledgerfed audit hashes`
     """
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # read when it is loaded: processes share the work
     from ledgerfed.audit.bundle import open_archive
+    from ledgerfed.audit.summary import summary_lines
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
+    from ledgerfed.protocol.replay.words import namer
 
     read = [bundle, predecessor, authority, _stamp_of(bundle, authority), *(earlier or ())]
+    if directory is not None:
+        if rpc is None:
+            raise InvalidValueError("--dir only lends its key to --rpc; add --rpc URL, or leave --dir out")
+        require_founded(directory)  # from now on, its member dials
+        read += node_inputs(directory)
     require_spared(read, [report, weights])
-    _require_ending(report)
+    _require_ending(report, updates=updates)
     _require_weights_file(weights, of_round)
     if report is not None and report.name.endswith(_SIGNED):
         raise InvalidValueError(
@@ -136,6 +160,7 @@ def audit_verify(
         "contract_code_hash": code_hash,
         "final_transcript": transcript,
         "block_hash": block,
+        "checkpoint": checkpoint,
     }
     known: dict[str, Any] = {name: from_hex(name, text) for name, text in told.items() if text is not None}
     history = cache(lambda: open_archive(bundle).history())
@@ -157,19 +182,19 @@ def audit_verify(
         from ledgerfed.audit.time_stamp import check_stamp
 
         found = replace(found, stamp=check_stamp(bundle, authority))
+    people = [name.strip() for name in (names or "").split(",") if name.strip()]
+    *lines, verdict = found.lines() if details else summary_lines(found, namer(people))
     if report is not None:
-        people = [name.strip() for name in (names or "").split(",") if name.strip()]
         is_of_last_model = of_round is not None and report.name.endswith(_PROVENANCE)
-        flags = {"genesis_transcript": "genesis", "block_hash": "block", "final_transcript": "transcript"}
-        values = "".join(f" --{flag} {to_hex(known[key])}" for key, flag in flags.items() if key in known)
-        by = "whoever verified the bundle", f"ledgerfed audit verify {bundle.name}{values}"
-        _write_report(verify(weights_of=None) if is_of_last_model else found, history, report, people, by)
-    document, lines = found.document(), [*found.lines()]
+        reported = verify(weights_of=None) if is_of_last_model else found
+        by = "whoever verified the bundle", _check(found, bundle.name)
+        _write_report(reported, history, report, people, by, updates=updates)
+    document = found.document()
     if weights is not None and found.passed:
         written_round = _write_weights(found, weights, of_round)
         document["weights"] = {"file": str(weights), "round": written_round}
         lines.append(f"wrote the weights of round {written_round} to {weights}")
-    emit(document, as_json=as_json, lines=lines)
+    emit(document, as_json=as_json, lines=[*lines, verdict])
     if not found.passed:
         raise typer.Exit(VerificationError.exit_code)
 
@@ -260,7 +285,7 @@ def _anchors_of(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
     return AnchorChain(url, place).read()
 
 
-def _require_ending(output: Path | None) -> None:
+def _require_ending(output: Path | None, *, updates: bool) -> None:
     """Raise InvalidValueError before any work for a report that is neither for people nor a table."""
     from ledgerfed.data.tables.write import ENDINGS
 
@@ -268,6 +293,10 @@ def _require_ending(output: Path | None) -> None:
         raise InvalidValueError(
             f"let {output} end in .html or .pdf for a report, in {', '.join(ENDINGS)} for a table of events"
         )
+    if updates and (
+        output is None or output.name.lower().endswith((*_PAGES, _LINEAGE, _PROVENANCE, _SIGNED))
+    ):
+        raise InvalidValueError("--updates writes a table; name a file for it, such as updates.csv")
 
 
 def _write_report(
@@ -276,12 +305,15 @@ def _write_report(
     output: Path,
     names: Sequence[str],
     by: tuple[str, str],
+    *,
+    updates: bool,
 ) -> None:
     """Write what was found for people; or, if the archive holds, its events, or where the model is from.
 
-    A page names its author and the command that checks it: `by`.
+    A page names its author and the command that checks it: `by`. A table has `updates`, or else events.
     """
     from ledgerfed.audit.provenance import lineage, model_provenance
+    from ledgerfed.audit.updates import update_columns
     from ledgerfed.data.tables.write import write_table
     from ledgerfed.protocol.replay.words import event_columns, namer
 
@@ -291,6 +323,9 @@ def _write_report(
         output.write_bytes(model_provenance(report, history().blobs, names, _exported(report)))
     elif output.suffix.lower() in _PAGES:
         output.write_bytes(_for_people(report, names, output.suffix.lower(), by))
+    elif updates:
+        report.require_passed()
+        write_table(output, update_columns(report.updates, namer(names)))
     else:
         report.require_passed()
         hidden, planned = report.privacy is not None, report.study is not None
@@ -391,6 +426,7 @@ def audit_report(
     time_stamp: Authority = None,
     as_json: options.AsJson = False,
     earlier: Earlier = None,
+    updates: Updates = False,
 ) -> None:
     """Write an audit report, and its audit bundle.
 
@@ -401,6 +437,7 @@ def audit_report(
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """
+    from ledgerfed.audit.findings import headline
     from ledgerfed.node.runtime.storage.audit_export import read_held
     from ledgerfed.store.names import read_names
 
@@ -408,16 +445,16 @@ def audit_report(
     public_key = output.with_suffix(".pem") if output.name.endswith(_SIGNED) else None
     read = [*node_inputs(directory), *(earlier or ())]
     require_spared(read, [output, bundle, _stamp_of(bundle, time_stamp), public_key])
-    _require_ending(output)
+    _require_ending(output, updates=updates)
     if public_key is not None:
         require_home(directory)
     history, lacking = read_held(directory, rpc, earlier or ())
     genesis = require_founded(directory).genesis_transcript
     report = _verified(history, genesis, bundle, os.cpu_count() or 1, _progress())
     stamp = _stamped(bundle, time_stamp)
-    values, names = _trusted_flags(genesis, history), read_names(directory)
-    by = _author(directory, names), f"ledgerfed audit verify {bundle.name} {values}"
-    _write_report(report, lambda: history, output, names, by)
+    names = read_names(directory)
+    by = _author(directory, names), _check(report, bundle.name)
+    _write_report(report, lambda: history, output, names, by, updates=updates)
     if public_key is not None:
         from ledgerfed.audit.provenance import signed
         from ledgerfed.transport.tls import TlsKey
@@ -425,23 +462,33 @@ def audit_report(
         key = TlsKey(own_signer(directory))
         output.write_bytes(signed(output.read_bytes(), key))
         public_key.write_bytes(key.public_pem)
-    teller = "any explorer of the chain" if history.proofs else "the contract, until the next transaction,"
-    check = f"ledgerfed audit verify {bundle} {values}"
+    check = f"ledgerfed audit verify {bundle} {_trusted_flags(genesis, history)}"
     document = {"report": str(output), "bundle": str(bundle), "check": check, "trusted": report.trusted}
-    document |= {key: value for key, value in report.document().items() if key in ("personal_data", "claims")}
+    found = report.document()
+    document |= {key: found[key] for key in ("claims", "personal_data", "checkpoint")}
     document |= {} if lacking is None else {"lacking": lacking}
     lines = [
-        report.verdict,
+        headline(report),
+        report.own_verdict,
         *_cut_words(lacking),
-        f"wrote {output}, and {bundle} for whoever checks it:",
-        f"  {check}",
+        f"wrote {output}, and {bundle} for whoever checks it",
         *([f"{stamp} says since when it exists; --authority checks that"] if stamp else []),
-        f"({teller} tells the last value, of block {history.head.number}; with --rpc URL, a node does)",
         *([report.personal_data.words] if report.personal_data else []),
+        *_how_to_confirm(report, bundle),
     ]
     emit(document, as_json=as_json, lines=lines)
     if not report.passed:
         raise typer.Exit(VerificationError.exit_code)
+
+
+def _how_to_confirm(report: AuditReport, bundle: Path) -> Iterator[str]:
+    if report.passed and report.config is not None and (point := report.checkpoint) is not None:
+        yield from ("", *point.lines())
+        yield f"The reader gets both from another member (`{point.request(report.config)}`), and runs:"
+        yield f"  {point.check(bundle)}"
+
+
+audit_app.command("hashes")(audit_hashes)
 
 
 @audit_app.command("move")
@@ -485,17 +532,32 @@ def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -
     """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
     from ledgerfed.node.runtime.storage.audit_export import read_stored
     from ledgerfed.node.runtime.storage.workspace import connect
-    from ledgerfed.store.names import read_names
 
     history, _ = read_stored(connect(url, file), store, file)
-    bundle, names = _own_place(store.directory, history), read_names(store.directory)
-    report = _verified(history, file.genesis_transcript, bundle, workers=1)
-    check = f"ledgerfed audit verify {bundle.name} {_trusted_flags(file.genesis_transcript, history)}"
-    return _for_people(report, names, f".{ending}", (_author(store.directory, names), check))
+    bundle = _own_place(store.directory, history)
+    return own_report(store.directory, history, file.genesis_transcript, bundle, ending)[1]
+
+
+def own_report(
+    directory: Path, history: FederationHistory, genesis: bytes, bundle: Path, ending: str
+) -> tuple[AuditReport, bytes]:
+    """Write and verify the `bundle` of a directory's history; return the report, also as `pdf` or `html`."""
+    from ledgerfed.store.names import read_names
+
+    report, names = _verified(history, genesis, bundle, workers=1), read_names(directory)
+    by = _author(directory, names), _check(report, bundle.name)
+    return report, _for_people(report, names, f".{ending}", by)
+
+
+def _check(report: AuditReport, bundle: str) -> str:
+    """Return the command that checks a report; a history that cannot be followed has no hashes."""
+    if report.checkpoint is None:
+        return f"ledgerfed audit verify {shlex.quote(bundle)}"
+    return report.checkpoint.check(bundle)
 
 
 def _trusted_flags(genesis: bytes, history: FederationHistory) -> str:
-    """Return the options of `audit verify` that tie a bundle to the beginning and the end of this history."""
+    """Return the options of `audit verify` that tie a bundle to its newest block, as `--json` has them."""
     head = history.head
     ended = f"--block {to_hex(head.hash)}" if history.proofs else f"--transcript {to_hex(head.transcript)}"
     return f"--genesis {to_hex(genesis)} {ended}"

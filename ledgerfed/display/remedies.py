@@ -12,7 +12,7 @@ OF_RESULTS: Final = ("results", "predict", "model", "models", "forecast", "accur
 """Without `--study` these mean the root study, or else the only one."""
 OF_RULES: Final = (
     *("config show", "config propose", "terms", "terms accept"),
-    *("audit export", "audit move", "audit report", "statement sign", "statement show"),
+    *("audit export", "audit hashes", "audit move", "audit report", "statement sign", "statement show"),
 )
 """The same; in a consortium without any study they mean its own contract."""
 OF_MEMBERS: Final = ("status", "peers", "motions", "remove", "statement check")

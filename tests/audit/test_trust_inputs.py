@@ -60,6 +60,13 @@ def test_an_invented_history_that_names_the_true_block_is_refused_by_both(true, 
     assert [code for code, _ in both(true.history(), *genesis, "--block", to_hex(head.hash))] == [0, 0]
 
 
+@pytest.mark.threat("P3")
+def test_another_members_checkpoint_tells_the_true_history_from_an_invented_one(true, invented, both):
+    known = "--genesis", to_hex(true.now.genesis.transcript), "--checkpoint", to_hex(true.now.transcript)
+    assert [code for code, _ in both(true.history(), *known)] == [0, 0]
+    assert [code for code, _ in both(invented, *known)] == [3, 3]
+
+
 def test_without_proofs_both_advise_the_transcript_and_accept_it(true, both):
     bare, genesis = replace(true.history(), proofs={}), ("--genesis", to_hex(true.now.genesis.transcript))
     for code, said in both(bare, *genesis):
@@ -90,7 +97,7 @@ def test_the_second_verifier_cannot_check_the_code_without_proofs(true, tmp_path
         list(second_verifier().verify(tmp_path / "bare.zip", code=runtime_code()))
 
 
-@pytest.mark.parametrize("option", ["--genesis", "--block", "--transcript"])
+@pytest.mark.parametrize("option", ["--genesis", "--checkpoint", "--block", "--transcript"])
 @pytest.mark.parametrize("value", ["", "0x"])
 def test_an_empty_value_as_from_an_unset_variable_is_refused_by_both(true, both, option, value):
     assert all(code != 0 for code, _ in both(true.history(), option, value))

@@ -19,15 +19,15 @@ def contents(bundle: Path) -> bytes:
 
 @pytest.mark.integration
 @pytest.mark.slow
-def test_the_bundle_verifies_and_fails_with_one_other_byte_or_another_block(tmp_path: Path) -> None:
+def test_the_bundle_verifies_and_fails_with_one_other_byte_or_another_checkpoint(tmp_path: Path) -> None:
     done = run_in_shell(commands_of(PAGE), tmp_path, seconds=600)
     assert done.code == 0, done.out + done.err
 
     audits = done.out[re.search(r"^ 1  PASS", done.out, re.M).start() :]
     verdicts = re.findall(r"^(?:VERIFIED: 3 rounds|REJECTED|exit code \d+)", audits, re.M)
     assert verdicts == ["VERIFIED: 3 rounds", *["REJECTED", "exit code 3"] * 2], audits
-    assert re.findall(r"^ ?(\d+)  FAIL", audits, re.M) == ["1", "13"], audits
-    assert re.search(r"^ 1  FAIL .*blobs/", audits, re.M), audits  # for that file, and not for the packing
+    assert re.findall(r"^ ?(\d+)  FAIL", audits, re.M) == ["1", "12"], audits
+    assert re.search(r"^REJECTED .*blobs/", audits, re.M), audits  # for that file, and not for the packing
 
     sound, changed = (contents(tmp_path / "auditor" / name) for name in ("bundle.zip", "changed.zip"))
     assert sum(a != b for a, b in zip(sound, changed, strict=True)) == 1

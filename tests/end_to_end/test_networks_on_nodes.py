@@ -181,7 +181,9 @@ def test_fedadams_state_reaches_a_newcomer_and_a_restored_member_and_is_audited(
     nodes.hear("late", "round", "trained together", anew=True)
     done("audit export --dir late -o bundle.zip")
     nodes.stop()
-    assert "server_learning_rate 0.02" in done("audit verify bundle.zip --weights audited.safetensors")
+    assert "server_learning_rate 0.02" in done(
+        "audit verify bundle.zip --details --weights audited.safetensors"
+    )
     assert second_refusal(Path("bundle.zip")) is None
     weights = read_stored(Path("audited.safetensors"))
     assert accuracy(np.concatenate([weights[name].ravel() for name in "01"])) > 0.8
@@ -253,7 +255,7 @@ def test_a_giants_first_claim_counts_until_a_quorum_caps_it(nodes: Nodes) -> Non
     assert json.loads(done("status --dir south --json"))["sizes"][0]["agreed"] == 300
     done("audit export --dir south -o bundle.zip")
     nodes.stop()
-    said = done("audit verify bundle.zip")
+    said = done("audit verify bundle.zip --details")
     assert "member 0 has the agreed size 300" in said
     assert "without a vote" not in said
     assert second_refusal(Path("bundle.zip")) is None

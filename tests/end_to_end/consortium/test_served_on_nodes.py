@@ -1,20 +1,30 @@
-"""A node's page, and `ledgerfed serve`, over a study that real nodes run."""
+"""A node's page, and `ledgerfed serve`, over studies that real nodes run; one member confirms another."""
 
 import hashlib
+import html
 import json
+import re
+import shlex
+from dataclasses import replace
+from itertools import takewhile
+from pathlib import Path
 
 import httpx
 import pytest
 from support.federations import consortium
 from support.harness.command_line import PROGRAM
-from support.harness.node_processes import Running, write_tables
+from support.harness.node_processes import Running, called, write_tables
 from support.harness.waiting import PATIENCE, until
 from support.statistics import generated_studies as studies
 
+from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.verify import verify_bundle
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.replay.events import Genesis, Sealed
 
 pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.timeout(900)]
 NAMES = ("north", "south")
+HASH = "0x[0-9a-f]{64}"
 
 
 def check_served(client, bundle):
@@ -33,7 +43,59 @@ def check_served(client, bundle):
     return links["riders"]
 
 
-def test_studies_that_start_later_are_served_by_the_node_and_after_it_has_stopped(tmp_path):
+def command_in(report, name):
+    """Return the arguments of a command that a report prints."""
+    text = re.search(rf'<pre[^>]* id="{name}"[^>]*>(.*?)</pre>', Path(report).read_text("utf-8"), re.DOTALL)[
+        1
+    ]
+    return shlex.split(html.unescape(re.sub(r"<[^>]+>|\\\n", "", text)))[1:]
+
+
+def verdict_on(report, told):
+    """Run a report's command with the two hashes that another member has `told`, in place of its own."""
+    theirs = iter(re.findall(HASH, told))
+    ended = called(*(re.sub(HASH, lambda _: next(theirs), word) for word in command_in(report, "check")))
+    return ended.code, ended.out.splitlines()[-1]
+
+
+def forge(bundle):
+    """Make a study's bundle say that no round took place. It is consistent with itself."""
+    history = open_archive(bundle).history()
+    events = tuple(takewhile(lambda event: not isinstance(event, Sealed), history.events))
+    first = next(event for event in events if isinstance(event, Genesis))
+    kept = first.model, FederationConfig.from_bytes(history.config).charter
+    blobs, head = (
+        {one: history.blobs[one] for one in kept},
+        replace(history.head, transcript=first.transcript),
+    )
+    write_bundle(replace(history, events=events, head=head, blobs=blobs, proofs={}), bundle)
+    assert verify_bundle(bundle).passed
+
+
+def check_confirmed(sites, page):
+    """South confirms north's reports, although the chain and `riders` have gone on since."""
+    request = command_in("riders.html", "request")
+    told = sites.done("south", *request)
+    assert "later rounds are certified" in told
+    code, verdict = verdict_on("riders.html", told)
+    assert (code, verdict[:8], f"up to round {request[-1]}" in verdict) == (0, "VERIFIED", True)
+    assert verdict_on("riders.html", sites.done("south", *request[:-2]))[0] == 3, "it lacks the newest round"
+
+    told = sites.done("south", *command_in("line.html", "request"))
+    sites.done("south", "audit", "report", "--study", "line", "-o", "south.html")
+    assert Path("south.html.zip").read_bytes() != Path("line.html.zip").read_bytes()
+    shown = [sites.done(name, "study", "show", "line") for name in NAMES]
+    for text in (*shown, page.partition('id="hashes"')[2], " ".join(command_in("south.html", "check"))):
+        assert re.findall(HASH, text)[:2] == re.findall(HASH, told)
+    code, verdict = verdict_on("line.html", told)
+    assert (code, verdict[:8]) == (0, "VERIFIED")
+    forge(Path("line.html.zip"))
+    code, verdict = verdict_on("line.html", told)
+    assert (code, verdict[:19]) == (3, "REJECTED at step 12")
+
+
+def test_studies_that_start_later_are_served_by_the_node_and_after_it_has_stopped(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     bundle = tmp_path / "bundle.zip"
     with consortium.running(tmp_path, NAMES) as sites:
         port = (sites.home("south") / "page.port").read_text()
@@ -49,6 +111,8 @@ def test_studies_that_start_later_are_served_by_the_node_and_after_it_has_stoppe
             riders = check_served(client, bundle)
             assert all(one["ok"] for one in client.get("/v1/node/health").json()["studies"])
             assert client.get("/studies/line/v1/node/health").status_code in (200, 206)
+            for study in ("line", "riders"):
+                sites.done("north", "audit", "report", "--study", study, "-o", f"{study}.html")
 
             with client.stream("GET", riders["federation"] + "/events") as stream:
                 lines = stream.iter_lines()
@@ -56,6 +120,9 @@ def test_studies_that_start_later_are_served_by_the_node_and_after_it_has_stoppe
                 write_tables(tmp_path / "tables" / "riders", NAMES, 200)
                 heard = (json.loads(line[6:]) for line in lines if line.startswith("data: "))
                 assert next(one for one in heard if one.get("kind") == "Certified")["round"] > 1
+                reported = int(command_in("riders.html", "request")[-1])
+                until(lambda: studies.condition(sites, "south", "riders").last_round > reported)
+                check_confirmed(sites, client.get("/studies/line").text)
                 for name in reversed(NAMES):  # a listener keeps no node running
                     assert sites.nodes[name].end() in (0, 130)
 

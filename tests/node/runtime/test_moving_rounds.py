@@ -104,7 +104,7 @@ def test_moves_store_no_shard_twice_and_an_export_has_all_again(site, monkeypatc
     assert len(site.stored()) == len(site.shards) - 3 * A_ROUND
     alone = called("audit", "verify", "2.zip")
     assert (alone.code, "name each with --earlier" in alone.out) == (3, True)
-    assert "from earlier bundles" in called("audit", "verify", "2.zip", "--earlier", "1.zip").out
+    assert "from earlier bundles" in called("audit", "verify", "2.zip", "--earlier", "1.zip", "--details").out
     assert site.move("3.zip").bundle is None
     assert sorted(path.name for path in Path().iterdir()) == ["1.zip", "2.zip", "w"]
 

@@ -46,7 +46,8 @@ def refusal(
     genesis, block, transcript = (value.hex() if value else "" for value in (*told, trust.final_transcript))
     try:
         knows_code = not trust.contract_code_hash and _has_proofs(path)
-        list(second.verify(path, genesis, block, runtime_code(artifact) * knows_code, transcript))
+        code, checkpoint = runtime_code(artifact) * knows_code, (trust.checkpoint or b"").hex()
+        list(second.verify(path, genesis, block, code, transcript, checkpoint))
     except second.BROKEN as error:
         return error
     return None

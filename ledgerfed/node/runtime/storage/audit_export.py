@@ -80,6 +80,11 @@ def read_history(
     return _history(ledger, _read_chain(ledger, deployed_in, unread), fetch, shard or fetch, lambda *_: True)
 
 
+def read_events(ledger: LedgerGateway, deployed_in: int) -> tuple[LedgerEvent, ...]:
+    """Return all events up to the present head, which lead to the contract's transcript."""
+    return _read_chain(ledger, deployed_in, FederationState(ledger.federation, contract=ledger.contract))[1]
+
+
 def _history(
     ledger: LedgerGateway, told: _Told, fetch: Fetch, shard: Fetch, has: _HasShard
 ) -> FederationHistory:

@@ -106,7 +106,7 @@ def write_final(
         answers=answers,
         lacking=lacking,
         passed=report.passed,
-        verdict=report.verdict,
+        verdict=report.own_verdict,
     )
     write_whole(folder / NOTE, final.to_bytes())
     return final
