@@ -32,7 +32,8 @@ Yes = Annotated[bool, typer.Option("--yes", help="Do not ask.")]
 
 @study_app.command("propose", cls=FoundingCommand)
 @with_flags(
-    "name table purpose task privacy predecessor write file dry_run invite least days directory as_json",
+    "name table purpose task privacy predecessor write file dry_run invite least days details directory "
+    "as_json",
     ColumnKeywords,
     options.FIRST_OF_READING,
 )
@@ -46,6 +47,7 @@ def study_propose(
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Show the settings, and sign nothing.")] = False,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
+    details: Annotated[bool, typer.Option("--details", help="Print all settings and notes.")] = False,
     **given: OfPropose,
 ) -> None:
     """Propose a study, and approve it with your files.
@@ -66,8 +68,9 @@ def study_propose(
     tell = TerminalReporter(as_json=False)
     if write is None and not dry_run:
         made = propose(directory, name, table, purpose, given, tell)
+        lines = made.lines() if details else [*made.in_short, _the_rest(made.name)]
         _tell_signed(
-            directory, made.name, f"you have proposed {made.name!r}", as_json, made.document(), made.lines()
+            directory, made.name, f"you have proposed {made.name!r}", as_json, made.document(), lines
         )
         return
     made = draft(directory, name, table, given, write, tell)
@@ -143,9 +146,9 @@ def study_approve(
 ) -> None:
     """Take part in a study, or correct your files.
 
-    It prints what `show` prints, and asks. The options for your files are those of `ledgerfed join`. Repeat
-    it, also after the start, to name another place of a file, or to go on with fewer members; what you do not
-    name stays.
+    It prints the five lines of `show`, and asks. The options for your files are those of `ledgerfed join`.
+    Repeat it, also after the start, to name another place of a file, or to go on with fewer members; what you
+    do not name stays.
 
     To admit a new member to the consortium, use `ledgerfed approve`.
 
@@ -156,7 +159,6 @@ def study_approve(
     Example: ledgerfed study approve sepsis --least 3
     """
     from ledgerfed.node.runtime.studies.answering import approve_study, require_approvable
-    from ledgerfed.node.runtime.studies.site_view import site_view
     from ledgerfed.sdk.studies import contribution_of
     from ledgerfed.sdk.study_view import study_view
 
@@ -168,23 +170,23 @@ def study_approve(
         say(f"your table is {without_secrets(brought.source.place)}, as you have named it before")
     if not yes:
         view = study_view(directory, name, tell, brought=brought, task=brought.task, checks_table=False)
-        for line in view.lines():
+        for line in (*view.brief_lines(), _the_rest(name)):
             say(line)
         _confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
     approve_study(directory, name, brought, tell)
-    site = site_view(directory, name, None, tell)
+    view = study_view(directory, name, tell, task=brought.task)
     said = (
         f"your node uses these files for {name!r} from now on" if is_member else f"you have approved {name!r}"
     )
     said += f", for {brought.least} members or more" * (brought.least is not None)
     said += f", and you accept exposing {', '.join(brought.expose)}" * bool(brought.expose)
-    unread = site.lines() if yes else ()
+    unread = (*view.brief_lines(), _the_rest(name)) if yes else ()
     _tell_signed(
         directory,
         name,
         said,
         as_json,
-        {"site": site.document()},
+        {key: value for key, value in view.document().items() if key in ("site", "brief")},
         unread,
         is_signed=not is_member or bool(brought.least),
     )
@@ -306,6 +308,10 @@ def study_close(
         as_json=as_json,
         lines=[*closing.lines(), *[NOT_TOLD] * is_untold],
     )
+
+
+def _the_rest(name: str) -> str:
+    return f"`ledgerfed study show {name}` has the settings, who can read what, and the limits"
 
 
 def _keep_out(directory: Path, name: str, reason: str, as_json: bool, expose: str | None = None) -> None:

@@ -21,6 +21,7 @@ from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporte
 from ledgerfed.node.runtime.storage.directory import JOINED
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
+from ledgerfed.node.runtime.studies.brief import brief_of
 from ledgerfed.node.runtime.studies.site_view import site_view
 from ledgerfed.node.runtime.studies.wording import settings_in_words
 from ledgerfed.node.runtime.task import task_named
@@ -28,8 +29,8 @@ from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
 from ledgerfed.sdk.own_files import OwnFiles, own_files
-from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, require_only_file, write_study_settings
-from ledgerfed.sdk.study_view import differences_from, settings_lines
+from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
+from ledgerfed.sdk.study_view import brief_section, differences_from, settings_lines, succession_lines
 from ledgerfed.sdk.values import client_of, source_of
 from ledgerfed.store.study_folders import consortium_home
 
@@ -43,7 +44,7 @@ class Draft:
     the `predecessor`.
 
     `notes` say what was chosen, and what becomes public. `file` has the settings if one was asked for; they
-    are empty while it is a template.
+    are empty while it is a template. `in_short` are the lines that `study propose` prints.
     """
 
     name: str
@@ -52,6 +53,7 @@ class Draft:
     predecessor: str | None = None
     differences: tuple[str, ...] = ()
     file: Path | None = None
+    in_short: tuple[str, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -111,8 +113,9 @@ def propose(
     founder, notes = _founder(asked)
     record = propose_study(asked.home, offer, founder, _besides(notes, tell))
     made = _described(asked, settings_of(record.proposal), least, notes)
-    overlap = site_view(asked.home, record.name, None, tell).lines()
-    return replace(made, name=record.name, notes=(*made.notes, *overlap))
+    site = site_view(asked.home, record.name, None, tell)
+    in_short = *brief_section(brief_of(record, at_home=True)), *made.in_short, *site.brief_lines()
+    return replace(made, name=record.name, notes=(*made.notes, *site.lines()), in_short=in_short)
 
 
 def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeywords) -> Contribution:
@@ -173,10 +176,10 @@ def _asked(
     )
 
 
-def _founder(asked: Asked) -> tuple[Founder, tuple[str, ...]]:
+def _founder(asked: Asked) -> tuple[Founder, Notes]:
     if (file := asked.given["file"]) is not None:
         require_only_file(asked.table, asked.given)
-        return read_study_settings(Path(file), asked.name, asked.members), ()
+        return read_study_settings(Path(file), asked.name, asked.members), Notes()
     with TemporaryDirectory() as scratch:
         path = Path(scratch, _SCRATCH)
         notes = write_study_settings(asked, path, UNWRITTEN)
@@ -189,17 +192,17 @@ def _founder(asked: Asked) -> tuple[Founder, tuple[str, ...]]:
             ) from error
 
 
-def _besides(notes: tuple[str, ...], tell: Reporter) -> Reporter:
+def _besides(notes: Notes, tell: Reporter) -> Reporter:
     """Return a reporter that passes on what neither the notes nor the settings in words will say."""
 
     def hear(event: NodeEvent) -> None:
-        if event.name not in _OF_A_PLAN and not event.detail.endswith(notes):
+        if event.name not in _OF_A_PLAN and not event.detail.endswith(tuple(notes)):
             tell(event.name, event.detail, **event.fields)
 
     return CallbackReporter(hear)
 
 
-def _described(asked: Asked, settings: Settings, least: int, notes: tuple[str, ...]) -> Draft:
+def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Draft:
     task, words, predecessor = (
         task_named(settings.task_name()),
         settings_in_words(settings),
@@ -218,14 +221,15 @@ def _described(asked: Asked, settings: Settings, least: int, notes: tuple[str, .
     )
     caveats = caveats if settings.privacy is not None else caveats[:1]  # the last is on sums
     public = (
-        "all members of the consortium see these settings, also those who decline or are not invited. Of "
+        "all members of the consortium see the settings, also those who decline or are not invited. Of "
         f"your data they contain {task.from_proposers_data(settings)}"
     )
-    book = StudyBook(asked.home)
+    changes = () if predecessor is None else differences_from(StudyBook(asked.home), predecessor, words)
     return Draft(
         name=asked.name,
         settings=words,
         notes=(*notes, *(f"with {least} members, {line}" for line in caveats), mode, public),
         predecessor=predecessor,
-        differences=() if predecessor is None else differences_from(book, predecessor, words),
+        differences=changes,
+        in_short=(*succession_lines(predecessor, changes), *notes.of_table, mode, public),
     )

@@ -6,7 +6,7 @@ through a file, so what is signed is what `--write` and `--file` would give.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
@@ -49,7 +49,18 @@ class Asked:
     tell: Reporter
 
 
-def write_study_settings(asked: Asked, file: Path, called: Path) -> tuple[str, ...]:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Notes:
+    """Sentences on how the proposer's table was read, and on what was chosen."""
+
+    of_table: tuple[str, ...] = ()
+    of_choices: tuple[str, ...] = ()
+
+    def __iter__(self) -> Iterator[str]:
+        return iter((*self.of_table, *self.of_choices))
+
+
+def write_study_settings(asked: Asked, file: Path, called: Path) -> Notes:
     """Write the settings into a new `file`, and return notes, in which it is `called` so.
 
     It raises what `ledgerfed.init` raises.
@@ -65,7 +76,10 @@ def write_study_settings(asked: Asked, file: Path, called: Path) -> tuple[str, .
     else:
         propose, request = _successor(asked, given["predecessor"], wanted, file)
     written = write_proposal(lambda request: propose(replace(request, file=called)), request)
-    notes = (*written.table_notes, *written.choices)
+    return Notes(of_table=_for_a_study(written.table_notes), of_choices=_for_a_study(written.choices))
+
+
+def _for_a_study(notes: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(note.replace("`ledgerfed config show`", "--dry-run") for note in notes)
 
 

@@ -2,23 +2,33 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.display.text import visible
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.settings_words import differences, in_words
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
 from ledgerfed.node.runtime.studies.answering import Contribution
 from ledgerfed.node.runtime.studies.brief import exposures_in_words
 from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
 from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
 from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table
-from ledgerfed.node.runtime.studies.wording import proposed_in_words, root_settings, settings_in_words
+from ledgerfed.node.runtime.studies.wording import (
+    for_people,
+    proposed_in_words,
+    root_settings,
+    settings_in_words,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -27,7 +37,8 @@ class StudyView:
 
     `disclosure` says what would leave the site, and `site` how the study stands to the site's policy and its
     other studies. `brief` has the worst case in five answers, by question. A root study has none of these.
-    `table` says whether the table that was named fits the study.
+    `table` says whether the table that was named fits the study. `checkpoint` has the two hashes that confirm
+    a report, if this site has kept them.
     """
 
     summary: StudySummary
@@ -37,6 +48,7 @@ class StudyView:
     site: SiteView | None = None
     brief: Mapping[str, str] = field(default_factory=dict)
     table: TableCheck | None = None
+    checkpoint: Checkpoint | None = None
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -47,6 +59,7 @@ class StudyView:
             "site": None if self.site is None else self.site.document(),
             "brief": [{"question": question, "answer": answer} for question, answer in self.brief.items()],
             "table": None if self.table is None else self.table.document(),
+            "checkpoint": None if self.checkpoint is None else self.checkpoint.document(),
         }
 
     def lines(self) -> Iterator[str]:
@@ -62,11 +75,26 @@ class StudyView:
             yield "`ledgerfed terms` says what this site discloses in it"
         if study.contract is not None:
             yield f"Contract: {study.contract}"
-        yield from section("In brief", (f"{question}: {answer}" for question, answer in self.brief.items()))
+        yield from section("To confirm another member's audit report", self._hashes())
+        yield from brief_section(self.brief)
         yield from section("Answers", map(_reply, study.answers))
         yield from settings_lines(self.settings, study.predecessor, self.differences)
         for part in (self.disclosure, self.site, self.table):
             yield from () if part is None else part.lines()
+
+    def brief_lines(self) -> Iterator[str]:
+        """Yield what a site reads before it signs: the purpose, the five lines, and what holds it up."""
+        study = self.summary
+        yield f"{study.name}, in the words of {study.proposer}: {study.purpose}"
+        yield from brief_section(self.brief)
+        yield from succession_lines(study.predecessor, self.differences)
+        yield from () if self.site is None else self.site.brief_lines()
+
+    def _hashes(self) -> list[str]:
+        command = f"ledgerfed audit hashes --study {shlex.quote(self.summary.name)}"
+        if self.checkpoint is not None:
+            return [*self.checkpoint.lines(), f"For a report of another round: `{command} --round N`"]
+        return [f"`{command}` prints the two hashes"] * (self.summary.folder / FOUNDED).exists()
 
     def __str__(self) -> str:
         return "\n".join(map(visible, self.lines()))
@@ -90,7 +118,8 @@ def study_view(
     """
     summary, book = summary_named(directory, name), StudyBook(directory)
     if summary.is_root:
-        return StudyView(summary=summary, settings=_words_of(book, summary, loads=True))
+        kept = kept_checkpoint(book.home, require_founded(book.home).federation)
+        return StudyView(summary=summary, settings=_words_of(book, summary, loads=True), checkpoint=kept)
     record, predecessor = book.named(name), summary.predecessor
     loads = may_load(record, task)
     least = (brought.least if brought else None) or (summary.own.fewest if summary.own else None)
@@ -105,6 +134,7 @@ def study_view(
         site=site_view(book.home, name, brought, tell),
         brief=disclosure.brief(exposures_in_words(record)),
         table=check_table(record, brought, tell) if brought and checks_table else None,
+        checkpoint=None if record.federation is None else kept_checkpoint(record.folder, record.federation),
     )
 
 
@@ -130,7 +160,17 @@ def settings_lines(
     settings: Mapping[str, str], predecessor: str | None, changes: Iterable[str]
 ) -> Iterator[str]:
     """Yield settings in words, and their `changes` if they have a predecessor."""
-    yield from section("Settings", (f"{subject}: {text}" for subject, text in settings.items()))
+    yield from section("Settings", (f"{subject}: {text}" for subject, text in for_people(settings).items()))
+    yield from succession_lines(predecessor, changes)
+
+
+def brief_section(brief: Mapping[str, str]) -> list[str]:
+    """Return a study's five lines under their title."""
+    return section("In brief", (f"{question}: {answer}" for question, answer in brief.items()))
+
+
+def succession_lines(predecessor: str | None, changes: Iterable[str]) -> Iterator[str]:
+    """Yield how a study differs from its predecessor, if it has one."""
     if predecessor is not None:
         yield from section(f"It succeeds {predecessor}, and", [*changes] or ["has the same settings"])
 

@@ -15,10 +15,11 @@ from fastapi.responses import Response
 
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
+from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
 from ledgerfed.node.runtime.studies.brief import brief_of
 from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.overview import Part
-from ledgerfed.node.runtime.studies.wording import proposed_in_words
+from ledgerfed.node.runtime.studies.wording import for_people, proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study
 from ledgerfed_api.access import may_read, person_of
@@ -77,13 +78,14 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
     )
     context = {
         **_of_the_node(request, desk, frame),
+        **_hashes(request, study),
         "card": card,
         "signed": study_events(study.record, studies.names_by_address()),
         "disclosure": study_disclosure(study.record),
         "brief": brief_of(record, at_home=person_of(request).is_member)
         if record and record.start is None
         else {},
-        "settings": proposed_in_words(record, loads=may_load(record, None))
+        "settings": for_people(proposed_in_words(record, loads=may_load(record, None)))
         if record and person_of(request).sees_own
         else {},
         "may_answer": may_answer(request),
@@ -99,6 +101,19 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         "reads_all_pages": study.base is not None,
     }
     return rendered(request, frame, "study.html", context)
+
+
+def _hashes(request: Request, study: ListedStudy) -> dict[str, Any]:
+    """Return the two hashes of a study that has rounds here, and the command for those of any round."""
+    if study.base is None:
+        return {"hashes": {}, "hashing": ""}
+    folder = study.summary.folder
+    kept = kept_checkpoint(folder, require_founded(folder).federation)
+    words = f"ledgerfed audit hashes --study {shlex.quote(study.summary.name)} --round N"
+    return {
+        "hashes": {} if kept is None else kept.labelled(),
+        "hashing": _command(words, request, consortium_home(folder)),
+    }
 
 
 def signed_events(request: Request, desk: Desk) -> list[StudyEvent]:

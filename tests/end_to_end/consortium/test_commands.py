@@ -96,8 +96,11 @@ def test_a_proposal_hides_updates_and_says_so_and_what_all_will_see(sites):
         "also those who decline",
         "names of your columns",
         "node does not run",
+        "What is at risk: ",
+        "`ledgerfed study show visits`",
     ):
         assert words in said
+    assert len(said.split()) < 300
 
 
 @pytest.mark.ci
@@ -143,6 +146,7 @@ def test_approve_shows_the_study_and_signs_only_after_a_yes(proposed, monkeypatc
     monkeypatch.setattr("sys.stdin", terminal)
     ended = typed(proposed, "south", f"study approve visits {TABLES}/south.csv")
     assert "What leaves this site" in ended.err
+    assert ("`ledgerfed study show visits`" in ended.err, len(ended.err.split()) < 200) == (True, True)
     assert (ended.code == 0) == (part == "approved")
     assert lf.consortium(proposed.home("south")).studies["visits"].status.part == part
 

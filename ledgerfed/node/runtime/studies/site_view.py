@@ -81,12 +81,21 @@ class SiteView:
 
     def lines(self) -> list[str]:
         """Return it in words."""
+        return [*self.overlap.lines(), *self._obstacles()]
+
+    def _obstacles(self) -> list[str]:
         against = ["This site refuses it:", *(f"  {line}" for line in self.objections)]
         waits = ["As the answers stand, no node sends anything:", *(f"  {one}" for one in self.exposures)]
         absent = ["If this site declines, the others wait:", *(f"  {one}" for one in self.if_declined)]
         parts = (against, self.objections), (waits, self.exposures), (absent, self.if_declined)
         said = (line for lines, found in parts if found for line in lines)
-        return [*self.overlap.lines(), *said, *filter(None, [self.notice])]
+        return [*said, *filter(None, [self.notice])]
+
+    def brief_lines(self) -> list[str]:
+        """Return what the five lines of a study do not say: shared patients, and what holds it up."""
+        shared = ", ".join(one.study.name for one in self.overlap.shared if one.is_possible)
+        also = f"Other studies that have, or may have, some of these patients: {shared}"
+        return [*[also] * bool(shared), *replace(self, if_declined=())._obstacles()]
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""

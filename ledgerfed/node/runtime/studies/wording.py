@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from dataclasses import MISSING, asdict, fields
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.task import task_named
+from ledgerfed.protocol.privacy import SECURE_SUM
 
 
 def settings_in_words(settings: Settings) -> dict[str, str]:
@@ -25,6 +27,12 @@ def settings_in_words(settings: Settings) -> dict[str, str]:
     usual = {one.name: one.default for one in fields(Settings) if one.default not in (MISSING, None)}
     unusual = {key: getattr(settings, key) for key in usual if getattr(settings, key) != usual[key]}
     return first | in_words(privacy) | own | in_words(unusual) | first
+
+
+def for_people(settings: Mapping[str, str]) -> dict[str, str]:
+    """Return settings in words as people read them: an ordinary member's size is nobody's exact count."""
+    rough = ("cases", "patients") if settings.get("privacy") == SECURE_SUM else ()
+    return {key: f"about {text} for each member" if key in rough else text for key, text in settings.items()}
 
 
 def proposed_in_words(record: StudyRecord, *, loads: bool) -> dict[str, str]:
