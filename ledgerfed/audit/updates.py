@@ -8,7 +8,7 @@ Rules:
 - so has a certified round whose documents an index lacks, with the verdict `unknown`; no bundle has one;
 - an idle pause and a round under way have none;
 - a row holds only what the chain and the certified documents hold. Under secure aggregation the update hash
-  is that of the member's public entry, its commitments and proofs, and every summand has the weight 1.
+  is that of the member's public entry, its commitments and proofs, and its weight is 1 or 0.
 
 Internal: it may change in any release.
 """
@@ -40,7 +40,7 @@ Documents = tuple[Manifest, RoundEvidence]
 
 ON_HIDDEN: Final = (
     "Updates are hidden by secure aggregation. An update hash is that of the member's public commitments "
-    "and proofs, and every update in a sum has the weight 1."
+    "and proofs, and every admitted update has the weight 1."
 )
 COLUMNS: Final = (
     "round",
