@@ -30,6 +30,7 @@ from ledgerfed.node.rounds.kept_shards import KeptShards
 from ledgerfed.node.rounds.service import documents_of
 from ledgerfed.node.rounds.summing import summing
 from ledgerfed.node.rounds.task import EveryRound, NodeTask, Summands
+from ledgerfed.node.simulation.lockstep_rpc import LockstepRpc
 from ledgerfed.node.training.sum_task import SumTask
 from ledgerfed.node.training.task import Task
 from ledgerfed.protocol.configuration import FederationConfig
@@ -144,6 +145,7 @@ def simulated_tasks(
             f"{directory} holds a federation of another configuration; choose another directory"
         )
     remember_chain(directory, url)
+    rpc = LockstepRpc(url)
 
     def agent(index: int, member: SimulatedMember) -> NodeAgent:
         place = file.federation
@@ -151,7 +153,7 @@ def simulated_tasks(
         is_at_top = index == 0 and not apart.exists()
         store = stack.enter_context(open_store(directory if is_at_top else apart))
         ledger = LedgerGateway.connect(
-            url, place.contract, store.outbox, chain_id=place.chain_id, mine_on_demand=True
+            rpc, place.contract, store.outbox, chain_id=place.chain_id, mine_on_demand=True
         )
         ports = Ports(member.signer, ledger, messages, store.journal, store.blobs, shares=store.shares)
         return NodeAgent(
