@@ -31,6 +31,7 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.store.study_folders import study_folders
 from ledgerfed.store.workspace import DATABASE_FILE
 from ledgerfed_api.access import STUDY_PREFIX, may_read, route_path
+from ledgerfed_api.demo_federations import TOP, other_federations
 from ledgerfed_api.pages.rendering import refusal
 from ledgerfed_api.settings import Settings
 
@@ -184,12 +185,13 @@ class StudyDispatch:
             return
         try:
             base = scope.get("root_path", "") + STUDY_PREFIX + name
-            await study.app({**scope, "root_path": base}, receive, send)
+            await study.app({**scope, "root_path": base, TOP: self._home}, receive, send)
         finally:
             self._apps.release(study)
 
     def _acquire(self, request: Request, name: str) -> OpenStudy | None:
         folder = next((one for one in study_folders(self._home) if one.name == name), None)
+        folder = folder or other_federations(request.scope, self._home).get(name)
         return self._apps.acquire(folder) if folder is not None and may_read(request, folder) else None
 
 

@@ -28,6 +28,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, is_guarded, person_of
 from ledgerfed_api.condition import study_concerns
+from ledgerfed_api.demo_federations import name_below, other_federations
 from ledgerfed_api.problems import KeyRequiredError
 from ledgerfed_api.readers import ReaderScope
 
@@ -114,7 +115,7 @@ class StudyDirectory:
         scope, at_home = person.scope, person.sees_own
         try:
             with self._lock:
-                summaries, records = study_overview(self._home), self._book.read()
+                summaries, records = self._summaries(request), self._book.read()
         except LedgerFedError as error:
             why = str(error) if at_home else "the same address on the member's machine says why"
             raise StoreError(f"the studies cannot be listed: {why}") from error
@@ -127,6 +128,14 @@ class StudyDirectory:
                 (self._listed(shown, record, request, at_home=at_home), _covers(scope, summary.folder))
             )
         return found
+
+    def _summaries(self, request: Request) -> list[StudySummary]:
+        """Return the directory's studies; the demo's further federations are named after their tasks."""
+        own = study_overview(self._home)
+        if (name := name_below(request.scope, self._directory)) is not None:
+            return [replace(one, name=name) for one in own]
+        others = other_federations(request.scope, self._directory).items()
+        return [*own, *(replace(one, name=task) for task, place in others for one in study_overview(place))]
 
     def _is_served(self, summary: StudySummary) -> bool:
         return not is_study(self._directory) or _is_same(summary.folder, self._directory)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
 import sys
@@ -12,14 +13,24 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from ledgerfed.audit.report import AuditReport
 
-OPEN_UPDATES: Final = {
-    "each update": "every member and auditor: updates are open, and reveal statistics of the rows",
-    "the global model": "every member and auditor",
-}
-SECURE_AGGREGATION: Final = {
-    "each clinic's sums": "that clinic alone, unless two clinics collude and combine their secret shares",
-    "the exact totals": "every member and auditor; there is no differential privacy",
-}
+STEPS: Final = ("commit", "open", "score", "reveal", "certify")
+"""What every node does in a round."""
+OPEN_UPDATES: Final = (
+    "Rows stay with their member. Its updates, which members and auditors read, reveal their statistics."
+)
+SECURE_AGGREGATION: Final = (
+    "A clinic's sums are hidden unless two others collude. Totals are exact, without differential privacy."
+)
+
+
+def short(digest: bytes) -> str:
+    """Return the beginning of a hash, which the dashboard's search finds."""
+    return f"0x{digest[:4].hex()}…"
+
+
+def with_short_hashes(line: str) -> str:
+    """Return a line with each hash `short`."""
+    return re.sub(r"0x([0-9a-f]{64})", lambda found: short(bytes.fromhex(found[1])), line)
 
 
 def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
@@ -35,36 +46,37 @@ def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
         yield f"{names[index]} was rejected in {when}: it {reason.words}"
 
 
-def readers(rows: str, shared: Mapping[str, str]) -> Iterator[str]:
-    """Yield who could read a member's `rows`, and each thing that is `shared`, if members ran apart."""
-    who = {f"a member's {rows}": "that member alone", **shared}
-    yield "who could read what:"
-    for what, reader in who.items():
-        yield f"  {what:21}{reader}"
-
-
 def proof(report: AuditReport, bundle: str | Path | None = None) -> str:
     """Return the line that says whether the rounds were verified, and from which `bundle`."""
-    found = "replayed offline, bit for bit" if report.passed else "NOT VERIFIED, see above"
     source = "" if bundle is None else f" ({bundle})"
-    return f"audit: {len(report.rounds)} rounds on the devnet, {found}{source}"
+    if not report.passed:
+        return f"NOT VERIFIED, see above{source}"
+    count = len(report.rounds)
+    return f"VERIFIED: {count} round{'s' * (count != 1)} replayed offline, bit for bit{source}"
 
 
-def next_steps(workspaces: Mapping[str, Path]) -> Iterator[str]:
-    """Yield three commands to go on with; `workspaces` are those of the tasks shown, in their order."""
-    (task, first), *others = ((task, shlex.quote(str(path))) for task, path in workspaces.items())
-    yield ""
-    if others:
-        yield f"the other federations, for --dir: {', '.join(path for _, path in others)}"
-    yield "next steps:"
-    yield f"  1. open the dashboard     {program()} serve --dir {first} --open"
-    yield f"  2. write an audit report  {program()} audit report --dir {first} -o report.pdf"
+def next_steps(workspaces: Mapping[str, Path], *, is_served: bool) -> Iterator[str]:
+    """Yield the commands to go on with; `workspaces` are those of the tasks shown, in their order."""
+    places = {task: f"--dir {shlex.quote(str(path))}" for task, path in workspaces.items()}
+    task, first = next(iter(places.items()))
+    uses = {
+        "forecast": ("forecast as a member", "forecast"),
+        "risk": ("rank a clinic's patients", "predict"),
+        "statistics": ("see the study's tables", "results"),
+    }
+    steps = {
+        **({} if is_served else {"open the dashboard": f"serve {first} --open"}),
+        "write an audit report": f"audit report {first} -o report.pdf",
+        **{uses[name][0]: f"{uses[name][1]} {place}" for name, place in places.items()},
+    }
     own = {
         "forecast": f"{program()} simulate your-table.csv",
         "risk": f"{program()} simulate outcomes.csv --task risk --modality labs=labs.csv",
         "statistics": 'in Python: ledgerfed.simulate_statistics(df, member_col="site")',
     }
-    yield f"  3. try your own data      {own[task]}"
+    yield "== Next steps =="
+    yield from (f"{what:26}{program()} {command}" for what, command in steps.items())
+    yield f"{'try your own data':26}{own[task]}"
 
 
 def program() -> str:

@@ -2,31 +2,41 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.node.runtime.storage.directory import EARLIER, SEED_FILE
-from ledgerfed.node.runtime.storage.showcase import SHOWCASE
+from ledgerfed.node.runtime.storage.directory import EARLIER, ENCODINGS, SEED_FILE
+from ledgerfed.node.runtime.storage.showcase import SHOWCASE, WORKSPACES
 
 PICTURE: Final = "forecasts.png"
-RISK: Final = "risk"
+ALTERED: Final = "altered.zip"
+"""The copy of the bundle that an audit refuses."""
+MEMBER_TABLES: Final = "member-tables"
+RISK: Final = WORKSPACES["risk"].name
 """The workspace of the risk federation, inside that of the forecasts."""
 RISK_REPORT: Final = "risk-report.html"
-STATISTICS, COX = "statistics", "cox"
+STATISTICS, COX = WORKSPACES["statistics"].parts
 """The folder of the study, and in it the workspace of its one analysis."""
 OWN: Final = {
     *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
     *(PICTURE, RISK, RISK_REPORT, SEED_FILE, SHOWCASE, STATISTICS, COX, "shares"),
+    *(ALTERED, f"{RISK_REPORT}.zip"),
+    *("member.json", "models.json", "extent.json", ENCODINGS),  # of its first member
     *("page.port", "readers.json"),  # of its dashboard
     *(EARLIER, "names.json"),  # of earlier versions
 }
 """What a demonstration leaves in its workspace, besides the files of the database."""
 _OWN_BEGINNINGS: Final = (
     *("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock", f".{SHOWCASE}"),
+    *(f".{ALTERED}", f".{RISK_REPORT}", ".member.json", ".models.json", ".extent.json"),
     ".sign-in.",  # of its dashboard
 )
+_MEMBERS_FOLDER: Final = re.compile(rf"{MEMBER_TABLES}|forecasts(-[0-9a-f]{{8}})?")
+_MEMBERS_FILE: Final = re.compile(r"(\.)?(series|outcomes|labs|signs|patients|round-\d+)\.csv(?(1).*)")
+"""A table or stored forecasts, or the draft of one; a user may well keep other files beside them."""
 
 
 def claim(directory: Path, seed: str, *, fresh: bool) -> None:
@@ -66,6 +76,12 @@ def _foreign(workspace: Path) -> list[Path]:
 
     if not workspace.is_dir():
         return [workspace] if workspace.exists() else []
-    others = (entry for entry in sorted(workspace.iterdir()) if entry.name not in {*OWN, MARKER})
-    inside = (entry for name in (RISK, STATISTICS, COX) for entry in _foreign(workspace / name))
-    return [*(entry for entry in others if not entry.name.startswith(_OWN_BEGINNINGS)), *inside]
+    foreign: list[Path] = []
+    for entry in sorted(workspace.iterdir()):
+        if entry.name in (RISK, STATISTICS, COX):
+            foreign += _foreign(entry)
+        elif _MEMBERS_FOLDER.fullmatch(entry.name) and entry.is_dir():
+            foreign += (file for file in sorted(entry.iterdir()) if not _MEMBERS_FILE.fullmatch(file.name))
+        elif entry.name not in {*OWN, MARKER} and not entry.name.startswith(_OWN_BEGINNINGS):
+            foreign.append(entry)
+    return foreign

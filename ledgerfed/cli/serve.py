@@ -79,7 +79,7 @@ def serve(
     """Serve a federation's dashboard and REST API.
 
     For a member's directory, the dashboard also shows that member's forecasts or risks. Each study is
-    served under /studies/NAME/.
+    served under /studies/NAME/, and so are the demo's other federations.
 
     It takes no part in rounds; `ledgerfed up` runs the node.
 
@@ -110,6 +110,11 @@ def serve(
         if browser:
             webbrowser.open(address)
         server.run(sockets=[listener])
+
+
+def workspace_server(directory: Path) -> AbstractContextManager[Server]:
+    """Return the server that `serve` runs without options."""
+    return _server(_settings(directory), None, "1")
 
 
 def _listen_again(kept: Path, asked: int | None = None) -> socket.socket:
@@ -198,6 +203,7 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     from ledgerfed_api import create_app
 
     from ledgerfed.cli.page_answers import answer_on_page
+    from ledgerfed.store.study_folders import is_study
     from ledgerfed.transport.web_server import web_server
 
     file = require_founded(settings.workspace)
@@ -209,10 +215,17 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
         indexing = _indexing(stack, store, file, rpc, finality, waits=of_node)
         stack.enter_context(_following(app, indexing, file, of_node=of_node))
 
-        def follow_study(study: FastAPI) -> AbstractContextManager[None]:
+        @contextmanager
+        def follow_study(study: FastAPI) -> Iterator[None]:
             own = study.state.desk.store
             own_file = require_founded(own.directory)
-            return _following(study, indexing.of_study(own, own_file), own_file, of_node=of_node)
+            with ExitStack() as chain:
+                if is_study(own.directory):
+                    indexer = indexing.of_study(own, own_file)
+                else:  # another federation of the demo, on a chain of its own
+                    indexer = _indexing(chain, own, own_file, None, finality, waits=False)
+                with _following(study, indexer, own_file, of_node=of_node):
+                    yield
 
         studies = stack.enter_context(closing(app.state.study_apps))
         studies.follow = follow_study

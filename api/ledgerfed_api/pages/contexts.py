@@ -18,6 +18,7 @@ from ledgerfed.audit.updates import ON_HIDDEN, RowVerdict
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
+from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
@@ -336,7 +337,8 @@ class Page:
         refused = len(last["refused"])
         without = f" {refused} update{' was' if refused == 1 else 's were'} rejected." if refused else ""
         newest = "sum" if self.view.is_hidden else model
-        return f"It works: the newest {newest} came {last['ago']}.{without}{proven}", True
+        when = f"on {last['when']} UTC" if is_simulated(self.view.store.directory) else last["ago"]
+        return f"It works: the newest {newest} came {when}.{without}{proven}", True
 
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:
         now = NOW[Phase(head.phase)]

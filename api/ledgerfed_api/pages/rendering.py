@@ -23,9 +23,10 @@ from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, may_read, person_of, route_path
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of
+from ledgerfed_api.demo_federations import TOP
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
-from ledgerfed_api.pages.showcase import showcase_of
+from ledgerfed_api.pages.showcase import demo_bar, showcase_of
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
 from ledgerfed_api.study_directory import page_of
@@ -79,7 +80,8 @@ def rendered(
         "own": person.sees_own and (directory / "member.json").exists(),
         "base": base,
         "path": route_path(request.scope),
-        "overview": base + ("/overview" if is_listed else "/"),
+        "overview": base + ("/overview" if is_listed or TOP in request.scope else "/"),
+        "demo": demo_bar(request.scope, directory),
         "listed": is_listed,
         "study_option": "",
         "reads_all_pages": is_reader,

@@ -1,4 +1,4 @@
-"""The demo's title and forecasts on its overview.
+"""The demo's title and forecasts on its overview, and the links between its federations.
 
 Internal: it may change in any release.
 """
@@ -6,13 +6,32 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import numpy as np
+from starlette.types import Scope
 
 from ledgerfed.display.numbers import readable
-from ledgerfed.node.runtime.storage.showcase import ShownForecast, read_showcase
+from ledgerfed.node.runtime.storage.showcase import ShownForecast, demo_workspaces, read_showcase
+from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed_api.access import STUDY_PREFIX
+from ledgerfed_api.demo_federations import TOP
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
+
+_LABELS: Final = {"forecast": "Forecasting", "risk": "Risk prediction", "statistics": "Statistics"}
+
+
+def demo_bar(scope: Scope, directory: Path) -> dict[str, Any] | None:
+    """Return what stands above each page of the demo: path, label and whether it is shown, by federation."""
+    top = scope.get(TOP, directory)
+    if not (workspaces := demo_workspaces(top)):
+        return None
+    links = [
+        ("/" if place == top else f"{STUDY_PREFIX}{task}/overview", _LABELS[task], place == directory)
+        for task, place in workspaces.items()
+    ]
+    has_own_clock = workspaces.get("forecast") == directory and (directory / OWN_CHAIN).exists()
+    return {"links": links, "has_own_clock": has_own_clock}
 
 
 def showcase_of(directory: Path, *, with_forecasts: bool) -> dict[str, Any]:

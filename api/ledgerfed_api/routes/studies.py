@@ -43,5 +43,5 @@ def _place(study: ListedStudy) -> Key:
     """Return the key that puts the root study first, and a damaged one, whose time is not known, last."""
     summary = study.summary
     if summary.is_root:
-        return -1, summary.name
+        return 0 if study.base else -1, summary.name  # the demo has further ones below its first
     return LAST_TIME if summary.proposed_at is None else summary.proposed_at, summary.name

@@ -68,6 +68,14 @@ def train_clinics(seed: int, workspace: Path | None, on_progress: Callable[[str]
     return RiskDemo(federation, held_out, outcomes.loc[members, "unique_id"].nunique())
 
 
+def first_clinic(seed: int) -> tuple[pd.DataFrame, dict[str, pd.DataFrame]]:
+    """Return the outcomes and the modalities of the first member's patients."""
+    outcomes, modalities = load_liver(PARTS, seed)
+    clinics = outcomes.pop("clinic")
+    own = outcomes[clinics == clinics[0]].rename(columns={"y": OUTCOME})
+    return own, {name: rows[rows["unique_id"].isin(own["unique_id"])] for name, rows in modalities.items()}
+
+
 def mean_measures(compared: pd.DataFrame) -> pd.DataFrame:
     """Return the members' mean of each measure, by model."""
     return compared.groupby("model", sort=False)[[*MEASURES]].mean()

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
-from ledgerfed.node.runtime.storage.member_record import remembered
+from ledgerfed.node.runtime.storage.member_record import FILE, remembered
+from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.store.directory_version import require_known
@@ -57,10 +58,11 @@ def results_in(home: Path) -> Results:
 def with_local_results(home: Path, config: FederationConfig, certified: Results) -> Results:
     """Return the results with what the task adds in a member's directory, or with a note on why it cannot.
 
-    No task is loaded for any other directory.
+    A workspace of the demo has its first member's record. No task is loaded for any other directory.
     """
+    has_member = _is_members(home) or (is_simulated(home) and (home / FILE).exists())
     try:
-        return task_for(config).local_results(home, certified) if _is_members(home) else certified
+        return task_for(config).local_results(home, certified) if has_member else certified
     except LedgerFedError as error:
         return certified.with_notes(f"This member's own results are missing: {error}.")
 

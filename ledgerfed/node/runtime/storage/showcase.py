@@ -1,4 +1,4 @@
-"""What the demo leaves in a workspace for the dashboard: a title, and its simulated members' forecasts.
+"""What the demo leaves for the dashboard: its workspaces, each with a title and its members' forecasts.
 
 A real member's forecasts are private and come from its node's directory. The demo's data are public.
 
@@ -8,6 +8,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -15,8 +16,11 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
+from ledgerfed.node.runtime.storage.directory import KEY, SEED_FILE
 
 SHOWCASE: Final = "showcase.json"
+WORKSPACES: Final = {"forecast": Path(), "risk": Path("risk"), "statistics": Path("statistics", "cox")}
+"""Where the demo's directory has the federation of each task."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,6 +46,27 @@ class Showcase:
     title: str
     about: str
     forecasts: Sequence[ShownForecast] = ()
+
+
+def is_simulated(directory: Path) -> bool:
+    """Return whether one process has played all members in a directory, as in the demo."""
+    return (directory / "nodes").is_dir() and not (directory / KEY).exists()
+
+
+def demo_workspaces(directory: Path) -> dict[str, Path]:
+    """Return, by task, the finished workspaces of the demo that a directory is one of; else none.
+
+    The directory itself is among them as it was given.
+    """
+    if not (directory / SHOWCASE).exists():
+        return {}
+    whole = Path(os.path.abspath(directory))
+    for own, below in WORKSPACES.items():
+        top = Path(*whole.parts[: len(whole.parts) - len(below.parts)])
+        if top / below == whole and (top / SEED_FILE).is_file():
+            places = {task: top / place for task, place in WORKSPACES.items()} | {own: directory}
+            return {task: place for task, place in places.items() if (place / SHOWCASE).exists()}
+    return {}
 
 
 def write_showcase(directory: Path, showcase: Showcase) -> None:

@@ -23,6 +23,8 @@ from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Awaits, Wait, Waiting
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
+from ledgerfed.node.runtime.storage.member_record import remembered
+from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.final_bundle import FINAL
 from ledgerfed.node.runtime.studies.lacking import lack_of
@@ -179,7 +181,17 @@ def _of_root(home: Path, file: FederationFile) -> StudySummary:
         members=tuple(file.places),
         contract=to_hex(file.federation.contract),
     )
-    return _with_rounds(summary)
+    return _as_simulated(summary) if is_simulated(home) else _with_rounds(summary)
+
+
+def _as_simulated(summary: StudySummary) -> StudySummary:
+    """Return the summary of a workspace in which no node notes its state; only the demo leaves a record."""
+    try:
+        last = remembered(summary.folder).round
+    except NotFoundError:
+        return replace(summary, state=STOPPED, detail="it was simulated; its audit trail has its rounds")
+    detail = f"it was simulated; round {last} is certified"
+    return replace(summary, state=str(StudyState.FINISHED), detail=detail, last_round=last)
 
 
 def _of_record(
