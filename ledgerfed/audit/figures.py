@@ -28,7 +28,9 @@ from ledgerfed.audit.results.value import Curve, Figure, ForestPlot, LineChart
 from ledgerfed.display.text import visible
 
 _COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f8a00", "#808080")
-_DASHES: Final = ("", "7 3", "2 2")
+_DASHES: Final = ("", "7 3", "2 2", "10 3 2 3", "2 6", "16 4", "8 2 2 2 2 2", "5 7")
+LINES: Final = tuple(zip(_COLOURS, _DASHES, strict=True))
+"""Each colour has dashes of its own, so that lines differ in black and white too."""
 _WIDTH, _LONGEST, _TITLE, _UPRIGHT = 460, 26, 380, 260
 """A plot that is still legible on a phone, the letters of a row's label, and the room for axes' titles."""
 _TICKS: Final = ((0.5, 0.67, 0.8, 1, 1.25, 1.5, 2), (0.1, 0.2, 0.5, 1, 2, 5, 10))
@@ -52,7 +54,7 @@ def _lines(chart: LineChart) -> Markup:
     for curve, colour in zip(chart.curves, cycle(_COLOURS)):
         if curve.lower:
             plot.band(_points(curve, curve.lower), _points(curve, curve.upper), colour)
-    for curve, colour, dashes in zip(chart.curves, cycle(_COLOURS), cycle(_DASHES)):
+    for curve, (colour, dashes) in zip(chart.curves, cycle(LINES)):
         plot.curve(_points(curve, curve.y), curve.label, colour, dashes)
     return plot.svg()
 

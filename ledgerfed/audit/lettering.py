@@ -12,6 +12,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cache
 from hashlib import sha256
 from io import BytesIO
 from typing import Any, Final
@@ -59,7 +60,7 @@ def lettering_for(texts: Iterable[str]) -> Lettering:
     given = list(dict.fromkeys(texts))
     fonts = fonts_for(given)
     drawn = [fonts.drawn(text) for text in given]
-    foreign = _foreign(set("".join(drawn)), _usual_letters())
+    foreign = _foreign(set("".join(drawn)), usual_letters())
     stretches = sorted({stretch for text in drawn for stretch in foreign.findall(text)})
     if not stretches:
         return Lettering(fonts, foreign, FONT, {})
@@ -69,7 +70,8 @@ def lettering_for(texts: Iterable[str]) -> Lettering:
     return Lettering(fonts, foreign, name, codes)
 
 
-def _usual_letters() -> set[int]:
+@cache
+def usual_letters() -> set[int]:
     """Register the fonts of the report, and return the code points that all of them have."""
     from matplotlib import get_data_path
     from reportlab.pdfbase.pdfmetrics import registerFont, registerFontFamily

@@ -1,21 +1,34 @@
 """Writes the report for people: one HTML page without scripts, fonts or network access.
 
-It begins with what readers need for a decision: whose history this is, whether it is valid, whether the
-bundle is personal data, one table of what was proved and what was not, and whether anybody cheated. Hashes
-and single checks are at the end.
+It begins with what readers need for a decision: whose history this is, the verdict, the findings, and the two
+hashes to confirm. Numbered sections follow, each a template in `templates/report/`; long hashes and single
+checks are in appendices. A bundle that fails proves nothing, so its report has no sections.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
+from string import ascii_uppercase
+from typing import Final
 
-from ledgerfed.audit import network_limits
+from markupsafe import Markup
+
+from ledgerfed.audit import network_limits, update_views
 from ledgerfed.audit.charter import in_utc
-from ledgerfed.audit.claims import ranges
+from ledgerfed.audit.claims import in_rounds, ranges
 from ledgerfed.audit.conduct import is_refusal
+from ledgerfed.audit.findings import (
+    convicted,
+    counted,
+    findings,
+    headline,
+    left_out,
+    main_limits,
+    not_arrived,
+)
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.results.figures import NO_DEVICE
@@ -30,11 +43,18 @@ from ledgerfed.audit.risk_sections import (
 )
 from ledgerfed.audit.sums import reputation_words
 from ledgerfed.audit.task_words import words_of
+from ledgerfed.audit.updates import ON_HIDDEN
+from ledgerfed.limits import some_of
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.task import CONSORTIUM
+
+_FOLDED: Final = re.compile(r"<details>.*?</details>", re.DOTALL)
+"""What the dashboard folds away of a risk model; a report has it in an appendix."""
+_SOURCE: Final = re.compile(r"(?: of|,) (\w+\.vy) (0x[0-9a-f]{64})")
+"""A file in `audit.contract.contract_source`; a report has these in a table of their own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,35 +70,36 @@ def report_page(report: AuditReport, names: Sequence[str] = (), written: Authors
     """Return the page, in which all text is escaped; `names` are the members' names, by registry index."""
     name, config = namer(names), report.config
     target = parse_canonical(config.basis).get("target") if config else None
-    refusals: dict[tuple[int, Reason], list[int]] = {}
-    withheld: dict[int, list[int]] = {}
-    counts: dict[int, tuple[int, int]] = {}
-    for entry in report.rounds:
-        refused = [(index, Reason(reason)) for index, reason in entry.rejected if is_refusal(Reason(reason))]
-        for index, reason in entry.rejected:
-            if reason in (Reason.WITHHELD, Reason.OFF_ROSTER):
-                withheld.setdefault(index, []).append(entry.number)
-        counts[entry.number] = len(entry.admitted), len(refused)
-        for refusal in refused:
-            refusals.setdefault(refusal, []).append(entry.number)
     stale: dict[tuple[int, int, float], list[int]] = {}
     for one in report.network.stale if report.network else ():
         stale.setdefault((one.node, one.staleness, one.discount), []).append(one.round)
     last = [said.statement for said in report.statements if said.is_last]
+    figures = risk_sections(report.risk, name, is_wide=True) if report.risk else ""
     page = templates().get_template("report.html")
     return page.render(
         report=report,
         written=written,
         target=target if isinstance(target, dict) else {},
-        refusals=refusals,
-        withheld=withheld,
-        counts=counts,
+        parts=_parts(report),
+        headline=headline(report),
+        findings=findings(report, name),
+        unseen=main_limits(report),
+        convicted=convicted(report),
+        some_members=some_of([name(member.index) for member in report.members]),
+        refusals=left_out(report, is_refusal),
+        withheld=not_arrived(report),
+        unusual=_unusual(report),
+        transactions={row.round: row.decided.tx_hash for row in report.updates},
+        views=update_views,
+        on_hidden=ON_HIDDEN,
         accuracy={said.index: said.answers["accuracy"] for said in last if said.answers.get("accuracy")},
         questions=questions(config),
-        results=config and words_of(config).results,
         predicted=predicted,
         no_device=NO_DEVICE,
-        figures=report.risk and risk_sections(report.risk, name),
+        figures=Markup(_FOLDED.sub("", figures)),
+        folded=[*map(Markup, _FOLDED.findall(figures))],
+        checks=[(step, _SOURCE.sub("", step.found)) for step in report.steps],
+        sources=[source for step in report.steps for source in _SOURCE.findall(step.found)],
         sums=report.privacy and sum_sections(report.privacy, name),
         study=report.study and result_sections(report.study.in_report.results(name)),
         trained=report.network and network_sections(report.network.design, report.network.traffic),
@@ -86,19 +107,48 @@ def report_page(report: AuditReport, names: Sequence[str] = (), written: Authors
         stale=sorted(stale.items()),
         limits=network_limits,
         reliability=reputation_words(config),
-        by_test=_by_test(report),
         one=ONE,
         name=name,
         listed=lambda indices: ", ".join(map(name, indices)),
         hex=to_hex,
         time=in_utc,
         ranges=ranges,
+        in_rounds=in_rounds,
+        counted=counted,
+        short=lambda digest: f"{to_hex(digest)[:10]}…",
     )
 
 
-def _by_test(report: AuditReport) -> Counter[int]:
-    """Return how often the test of directions has rejected each member; that is no breach."""
-    if report.config is None or not report.config.has_descent:
-        return Counter()
-    verdicts = (pair for entry in report.rounds for pair in entry.rejected)
-    return Counter(index for index, reason in verdicts if reason == Reason.REVERSED)
+def _parts(report: AuditReport) -> dict[str, str]:
+    """Return the numbered headings by their templates; `audit.findings` cites the first four by number."""
+    has_rounds = report.config is not None and report.config.task_name != CONSORTIUM
+    body = (
+        ("result", "Result", has_rounds),
+        ("verdicts", "Verdicts and reputation", has_rounds),
+        ("rejections", "Rejected updates", has_rounds or report.disputes),
+        ("scope", "Scope and limits", True),
+        ("governance", "Governance", True),
+        ("aggregation", "Privacy of updates", report.privacy),
+    )
+    appendices = (
+        ("checks", "Checks", True),
+        ("updates", "Table of updates", report.passed and report.updates),
+        ("model", "Details of the model", report.passed and report.risk),
+        ("hashes", "Hashes", report.federation),
+        ("settings", "Approved settings", report.passed and report.charter),
+        ("terms", "Terms", report.passed),
+    )
+    numbered = enumerate((part for part in body if part[2] and report.passed), 1)
+    lettered = zip(ascii_uppercase, (part for part in appendices if part[2]), strict=False)
+    headings = {key: f"{number}. {title}" for number, (key, title, _) in numbered}
+    return headings | {key: f"Appendix {letter}. {title}" for letter, (key, title, _) in lettered}
+
+
+def _unusual(report: AuditReport) -> dict[str, list[int]]:
+    """Return the rounds of each unusual result, by its words."""
+    results = words_of(report.config).results if report.config else "results"
+    found: dict[str, list[int]] = {}
+    for one in report.rounds:
+        for words in one.findings_on(results):
+            found.setdefault(words, []).append(one.number)
+    return found

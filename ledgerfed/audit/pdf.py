@@ -1,233 +1,157 @@
-"""Renders the report's page (`audit.page`) as a PDF; the same page and fonts give the same bytes."""
+"""Renders the report's page (`audit.page`) as a PDF; the same page and fonts give the same bytes.
+
+The PDF has the page's text and no other, so the two agree. The page's `header` becomes page one.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from io import BytesIO
-from itertools import accumulate
 from typing import Any, Final
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
-from ledgerfed.audit.lettering import BOLD, FONT, MONO, Lettering, lettering_for
-from ledgerfed.audit.plot import GRID, INK
+from ledgerfed.audit.lettering import MONO, Lettering, lettering_for
+from ledgerfed.audit.pdf_pages import contents_of, paged
+from ledgerfed.audit.pdf_plots import drawing_of
+from ledgerfed.audit.pdf_tables import box_of, column_widths, facts_of, grid_of, table_of
+from ledgerfed.audit.pdf_text import (
+    HEIGHT,
+    RULE,
+    SHADE,
+    TONES,
+    WIDTH,
+    classes,
+    collapsed,
+    paragraph,
+    style,
+    text_of,
+)
 from ledgerfed.display.text import WHITESPACE, escaped, visible
 
-_COLOURS: Final = {"good": "#1a7f37", "bad": "#cf222e", "": "#9a6700"}
+__all__ = ["column_widths", "drawing_of", "pdf_of"]
+
 _CODE_POINTS: Final = "Letters for which no font was installed are written as their Unicode code points: {}."
-_WIDTH: Final = 480
-"""Points between the margins of an A4 page."""
-_PADDING, _LETTER, _LONGEST_WORD = 12, 5.5, 12
-"""Points beside a cell's text, points for a letter of it, and after how many letters a word may break."""
-_LOWER, _LABEL = 2 / 3, 20
-"""How high a chart is beside that on a screen, and points from one of its labels to the next, at least."""
-_PLOTS: Final = 0.56
-"""Points for a pixel of a plot (`audit.plot`): two narrow ones fit side by side."""
-_TEXTS: Final = ("h1", "h2", "summary", "p", "li", "th", "td", "figcaption", "text")
+_SHORT, _BEGINNING = 210, 90
+"""A table or text up to the first height stays on one page; a longer one begins where the second is left."""
+_FULLEST: Final = 1.4 * HEIGHT
+"""A summary of up to this height is set smaller to fit page one; a longer one goes on to page two."""
+_IN_A_BOX: Final = WIDTH - 16
 
 
 def pdf_of(page: str) -> bytes:
     """Return the PDF of the report's page, with page numbers; warns of letters that no font has."""
-    from reportlab.lib.pagesizes import A4
-    from reportlab.platypus import SimpleDocTemplate
-
     head, body = ElementTree.fromstring(visible(page, WHITESPACE))
-    letters = lettering_for(_text(element) for element in body.iter() if element.tag in _TEXTS)
+    texts = [*body.itertext(), *(meta.get("content") for meta in head)]
+    commands = (line for block in body.iter("pre") for line in _lines(block))
+    letters = lettering_for([*map(collapsed, texts), *commands])
     if letters.fonts.missing:
         ElementTree.SubElement(body, "p").text = _CODE_POINTS.format(escaped(letters.fonts.missing[0]))
-    file = BytesIO()
-    margin = (A4[0] - _WIDTH) / 2
-    document = SimpleDocTemplate(
-        file,
-        pagesize=A4,
-        leftMargin=margin,
-        rightMargin=margin,
-        title=head.findtext("title"),
-        author="ledgerfed",
-        invariant=1,
-    )
-
-    def number(canvas: Any, _document: Any) -> None:
-        canvas.setFont(FONT, 8)
-        canvas.drawRightString(A4[0] - margin, 36, f"page {canvas.getPageNumber()}")
-
-    document.build(list(_flowing(body, letters)), onFirstPage=number, onLaterPages=number)
-    return file.getvalue()
+    return paged(_with_breaks([*_flowing(body, letters)]), head, letters)
 
 
-def _styles() -> Any:
-    from reportlab.lib.styles import getSampleStyleSheet
-
-    styles = getSampleStyleSheet()
-    for name in ("BodyText", "Bullet", "Italic"):
-        styles[name].fontName = styles[name].bulletFontName = FONT
-        styles[name].fontSize, styles[name].leading = 9, 13
-    styles["Bullet"].leftIndent, styles["Bullet"].bulletIndent = 12, 0
-    styles["Italic"].spaceAfter = 8
-    for name in ("Title", "Heading2", "Heading3"):
-        styles[name].fontName, styles[name].alignment, styles[name].keepWithNext = BOLD, 0, 1
-    return styles
-
-
-def _flowing(body: Element, letters: Lettering) -> Iterator[Any]:
-    """Yield the elements of the document, in order."""
-    from reportlab.platypus import KeepTogether, Paragraph, Spacer, Table
-
-    styles = _styles()
-    side_by_side = {figure for row in body.iterfind(".//div[@class='plots']") for figure in row}
-    for element in body.iter():
-        text = letters.markup(_text(element)) if element.tag in _TEXTS else ""
+def _flowing(parent: Element, letters: Lettering) -> Iterator[Any]:
+    """Yield the flowables of an element's children, in order."""
+    for number, element in enumerate(parent, 1):
+        kinds = classes(element)
         match element.tag:
-            case "h1":
-                yield Paragraph(text, styles["Title"])
-            case "h2" | "summary":
-                yield Spacer(1, 8)
-                yield Paragraph(text, styles["Heading2"])
-            case "p" if "class" in element.attrib:
-                colour = _COLOURS[element.attrib["class"].removeprefix("verdict").strip()]
-                yield Paragraph(f'<font color="{colour}">{text}</font>', styles["Heading3"])
+            case "header":
+                yield from _page_one(element, letters)
+            case "nav":
+                yield from (_heading(element[0], letters), contents_of(element, letters))
+            case "h1" | "h2" | "h3" | "h4" | "summary":
+                yield _heading(element, letters)
             case "p":
-                yield Paragraph(text, styles["BodyText"])
+                text = paragraph(element, letters, "note" if "note" in kinds else "p")
+                text.leads = "leads" in kinds
+                yield text
             case "li":
-                yield Paragraph(text, styles["Bullet"], bulletText="•")
-            case "table":
-                yield _table(element, styles, letters)
-            case "div" if element.get("class") == "plots":
-                look = [("VALIGN", (0, 0), (-1, -1), "TOP"), ("LEFTPADDING", (0, 0), (-1, -1), 0)]
-                yield Table(
-                    [[_figure(one, styles, letters) for one in element]],
-                    _WIDTH / 2,
-                    style=look,
-                    hAlign="LEFT",
+                yield paragraph(
+                    element, letters, "li", f"{number}." if parent.tag == "ol" else "•", leftIndent=15
                 )
-            case "figure" if element not in side_by_side:
-                yield KeepTogether(_figure(element, styles, letters))
+            case "dl":
+                yield facts_of(element, letters)
+            case "pre":
+                yield from _preformatted(element, letters)
+            case "table" if "grid" in kinds:
+                yield grid_of(element, letters)
+            case "table":
+                yield table_of(element, letters, of_figures="figures" in classes(parent))
+            case "div" if "verdict" in kinds:
+                yield _verdict(element, letters)
+            case "div" if "plots" in kinds:
+                yield _figures([*element], letters, WIDTH / 2)
+            case "figure":
+                yield _figures([element], letters, WIDTH)
+            case _:
+                yield from _flowing(element, letters)
 
 
-def _figure(figure: Element, styles: Any, letters: Lettering) -> list[Any]:
-    from reportlab.platypus import Paragraph
+def _page_one(summary: Element, letters: Lettering) -> list[Any]:
+    from reportlab.platypus import KeepInFrame, PageBreak
 
-    chart, legend = figure
-    drawing = _plot_of(chart, letters) if chart.get("class") == "plot" else drawing_of(chart)
-    return [drawing, Paragraph(letters.markup(_text(legend)), styles["Italic"])]
-
-
-def _text(element: Element) -> str:
-    return " ".join("".join(element.itertext()).split())
+    parts = [*_flowing(summary, letters)]
+    if sum(part.wrap(WIDTH, HEIGHT)[1] + part.getSpaceAfter() for part in parts) > _FULLEST:
+        return parts
+    return [KeepInFrame(WIDTH, HEIGHT, parts, mode="shrink"), PageBreak()]
 
 
-def _table(table: Element, styles: Any, letters: Lettering) -> Any:
-    from reportlab.lib import colors
-    from reportlab.lib.styles import ParagraphStyle
-    from reportlab.platypus import Paragraph, Table
-
-    plain = ParagraphStyle("cell", styles["BodyText"], fontSize=7.5, leading=10, spaceBefore=0)
-    long = ParagraphStyle("hash", plain, fontName=MONO, fontSize=6, leading=8, wordWrap="CJK")
-    head = [Paragraph(f"<b>{letters.markup(_text(cell))}</b>", plain) for cell in table[0]]
-    rows = [
-        [Paragraph(letters.markup(_text(cell)), long if cell.get("class") else plain) for cell in row]
-        for row in table[1:]
-    ]
-    grid = Table([head, *rows], colWidths=column_widths(table), repeatRows=1, splitInRow=1, hAlign="LEFT")
-    grid.setStyle(
-        [("LINEBELOW", (0, 0), (-1, -1), 0.3, colors.lightgrey), ("VALIGN", (0, 0), (-1, -1), "TOP")]
-    )
-    return grid
+def _heading(element: Element, letters: Lettering) -> Any:
+    kind = "h3" if "minor" in classes(element) else "h4" if element.tag == "summary" else element.tag
+    heading = paragraph(element, letters, kind)
+    heading.leads = True
+    if kind == "h2" and "id" in element.attrib:
+        heading.bookmark = element.get("id"), text_of(element)
+    return heading
 
 
-def column_widths(table: Element) -> list[float]:
-    """Give each column room for its longest word, and share the rest by the longest text of each.
+def _with_breaks(story: list[Any]) -> list[Any]:
+    """Add page breaks that keep a short table whole, and a heading or a legend with what it `leads` to."""
+    from reportlab.platypus import CondPageBreak, LongTable, Paragraph, Table
 
-    A column of cells with a class, such as hashes, may break its words anywhere.
-    """
-    columns = list(zip(*table, strict=True))
-    words = [
-        0
-        if column[-1].get("class")
-        else max(len(word) for cell in column for word in ("", *_text(cell).split()))
-        for column in columns
-    ]
-    least = [_PADDING + _LETTER * min(_LONGEST_WORD, letters) for letters in words]
-    if sum(least) > _WIDTH:  # so many columns that words must break
-        return [_WIDTH / len(columns)] * len(columns)
-    longest = [min(60, max(1, *(len(_text(cell)) for cell in column))) for column in columns]
-    rest = (_WIDTH - sum(least)) / sum(longest)
-    return [room + rest * length for room, length in zip(least, longest, strict=True)]
+    backwards, room = [], 0.0
+    for part in reversed(story):
+        backwards.append(part)
+        if isinstance(part, Paragraph | Table):
+            height = part.wrap(WIDTH, _SHORT)[1]
+            may_split = height > _SHORT and isinstance(part, Paragraph | LongTable)
+            following = room + part.getSpaceAfter() if getattr(part, "leads", False) else 0
+            room = part.getSpaceBefore() + (_BEGINNING if may_split else height) + following
+            backwards.append(CondPageBreak(min(room, HEIGHT - 1)))
+    return backwards[::-1]
 
 
-def drawing_of(chart: Element) -> Any:
-    """Return the bars and labels of a picture, lower than on a screen and no wider than the page."""
-    from reportlab.graphics.shapes import Drawing, Rect, String
-    from reportlab.lib.colors import HexColor
-
-    width, height = (float(size) for size in chart.attrib["viewBox"].split()[2:])
-    across, up = min(_LOWER, _WIDTH / width), _LOWER
-    drawing = Drawing(width * across, height * up)
-    for bar in chart.iter("rect"):
-        left, top, wide, high = (float(bar.attrib[name]) for name in ("x", "y", "width", "height"))
-        place = (left * across, (height - top - high) * up, wide * across, high * up)
-        if high:  # an empty one would be a hairline
-            drawing.add(Rect(*place, fillColor=HexColor(_COLOURS[bar.attrib["class"]]), strokeColor=None))
-    free = 0.0
-    for label in chart.iter("text"):
-        left, top = float(label.attrib["x"]) * across, float(label.attrib["y"])
-        if left >= free:
-            drawing.add(String(left, (height - top) * up, label.text, fontName=FONT, fontSize=7))
-            free = left + _LABEL
-    return drawing
+def _verdict(box: Element, letters: Lettering) -> Any:
+    (ink, background), (opinion, headline, *rest) = TONES[classes(box)[-1]], box
+    lines = [paragraph(opinion, letters, "opinion", textColor=ink), paragraph(headline, letters, "headline")]
+    return box_of([*lines, *(paragraph(line, letters, "p") for line in rest)], ink, background)
 
 
-def _plot_of(plot: Element, letters: Lettering) -> Any:
-    """Return the drawing of a plot of `audit.plot`."""
-    from reportlab.graphics.shapes import Drawing
-
-    width, height = (float(size) for size in plot.attrib["viewBox"].split()[2:])
-    drawing = Drawing(width * _PLOTS, height * _PLOTS, *(_shape(part, height, letters) for part in plot[1:]))
-    drawing.scale(_PLOTS, _PLOTS)
-    return drawing
-
-
-def _shape(part: Element, height: float, letters: Lettering) -> Any:
-    """Return a line, area, dot or text of a plot; in a PDF, heights count from below."""
-    from reportlab.graphics.shapes import Circle, Polygon, PolyLine
-
-    given = part.attrib
-    if part.tag == "text":
-        label = _label(part, letters)
-        label.translate(float(given["x"]), height - float(given["y"]))
-        label.rotate(90 if "transform" in given else 0)
-        return label
-    points = [
-        (float(x), height - float(y)) for x, y in (p.split(",") for p in part.get("points", "").split())
-    ]
-    if part.tag == "polygon":
-        shade = {"fillColor": _colour(given["fill"]), "fillOpacity": float(given["fill-opacity"])}
-        return Polygon([value for point in points for value in point], strokeColor=None, **shade)
-    stroke = {"strokeColor": _colour(given["stroke"]), "strokeWidth": float(given.get("stroke-width", 1))}
-    if part.tag == "circle":
-        x, y, radius = (float(given[name]) for name in ("cx", "cy", "r"))
-        return Circle(x, height - y, radius, fillColor=_colour(given["fill"]), **stroke)
-    dashes = [float(length) for length in given.get("stroke-dasharray", "").split()]
-    return PolyLine(points, strokeDashArray=dashes or None, **stroke)
-
-
-def _label(text: Element, letters: Lettering) -> Any:
-    """Return a text of a plot, which may need several fonts, with its anchor at the origin."""
-    from reportlab.graphics.shapes import Group, String
+def _preformatted(block: Element, letters: Lettering) -> list[Any]:
+    """Return a block line by line. A command's lines never wrap, since a shell would end it there."""
     from reportlab.pdfbase.pdfmetrics import stringWidth
+    from reportlab.platypus import Paragraph, XPreformatted
 
-    runs = [(font or FONT, part) for font, part in letters.runs(_text(text)) if part]
-    starts = list(accumulate((stringWidth(part, font, 11) for font, part in runs), initial=0.0))
-    anchor = starts.pop() * {"start": 0, "middle": 0.5, "end": 1}[text.attrib["text-anchor"]]
-    placed = zip(starts, runs, strict=True)
-    label = Group(*(String(x - anchor, 0, part, fontName=font, fontSize=11) for x, (font, part) in placed))
-    if text.attrib["text-anchor"] == "end" and anchor > (room := float(text.attrib["x"])):
-        label.scale(room / anchor, 1)  # code points and wide letters take more room than was kept
-    return Group(label)
+    lines = _lines(block)
+    if "command" not in classes(block):
+        return [Paragraph(letters.markup(line) or "&nbsp;", style("pre", fontSize=7.5)) for line in lines]
+    widest = max(
+        sum(stringWidth(part, font or MONO, 1) for font, part in letters.runs(line)) for line in lines
+    )
+    look = style("pre", fontSize=min(style("pre").fontSize, _IN_A_BOX / widest))
+    return [box_of([XPreformatted("\n".join(map(letters.markup, lines)), look)], RULE, SHADE)]
 
 
-def _colour(name: str) -> Any:
-    from reportlab.lib import colors
+def _lines(block: Element) -> list[str]:
+    return "".join(block.itertext()).expandtabs().splitlines()
 
-    named = {"none": None, INK: colors.black, GRID: colors.lightgrey}
-    return named[name] if name in named else colors.HexColor(name)
+
+def _figures(figures: list[Element], letters: Lettering, room: float) -> Any:
+    """Return figures side by side, each above its caption."""
+    from reportlab.platypus import Table
+
+    cells = [
+        [drawing_of(next(chart.iter("svg")), letters, room), paragraph(caption, letters, "note")]
+        for chart, caption in figures
+    ]
+    look = [("VALIGN", (0, 0), (-1, -1), "TOP"), ("LEFTPADDING", (0, 0), (-1, -1), 0)]
+    return Table([cells], room, style=look, hAlign="LEFT", spaceAfter=6)

@@ -18,6 +18,7 @@ from ledgerfed.audit.plot import (
     log_axis,
     narrow_plot_with_rows,
     plot_with_captions,
+    plot_with_rows,
 )
 from ledgerfed.audit.results.figures import RiskRound
 from ledgerfed.audit.results.odds_ratios import OddsRatio
@@ -66,12 +67,13 @@ def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
     return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
 
 
-def forest_plot(terms: Sequence[OddsRatio]) -> Markup:
-    """Return odds ratios with their intervals where those are known, a row each."""
+def forest_plot(terms: Sequence[OddsRatio], *, is_wide: bool = False) -> Markup:
+    """Return odds ratios with their intervals, if known, a row each; the plot fits a phone, or `is_wide`."""
     ends = [1.0, *(end for t in terms for end in (t.lower, t.odds_ratio, t.upper) if not isnan(end))]
     ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
     x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
-    plot = plot_with_captions("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
+    with_labels = plot_with_rows if is_wide else plot_with_captions
+    plot = with_labels("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
     plot.line([(1, plot.y.low), (1, plot.y.high)], INK, dashed=True)
     for row, term in enumerate(terms):
         if not isnan(term.lower):

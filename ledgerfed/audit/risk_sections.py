@@ -13,6 +13,7 @@ from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
+from ledgerfed.audit.prose import continued, nested, prose, sentence
 from ledgerfed.audit.results.defence_notes import notes_on
 from ledgerfed.audit.results.figures import NOISY, UNREPORTED, RiskFigures, modality_use
 from ledgerfed.audit.sums import SumFigures, given_up_words, verified_words
@@ -37,8 +38,11 @@ _OF_WINDOWS: Final = {
 _MOST_TENSORS: Final = 100
 
 
-def risk_sections(figures: RiskFigures, name: Callable[[int], str]) -> Markup:
-    """Return the sections as well-formed XML, in which all text is escaped; `name` names a registry index."""
+def risk_sections(figures: RiskFigures, name: Callable[[int], str], *, is_wide: bool = False) -> Markup:
+    """Return the sections as well-formed XML, in which all text is escaped; `name` names a registry index.
+
+    If the page `is_wide`, as paper is, the forest plot has its labels beside its rows.
+    """
     basis, last = figures.basis, figures.rounds[-1]
     has_counts = last.is_by_descent or not last.hidden
     return Markup(
@@ -55,6 +59,7 @@ def risk_sections(figures: RiskFigures, name: Callable[[int], str]) -> Markup:
             meanings=_meanings(basis),
             unreported=UNREPORTED,
             noisy=NOISY,
+            is_wide=is_wide,
             plots=risk_plots,
             name=name,
             listed=lambda nodes: ", ".join(map(name, nodes)),
@@ -87,7 +92,7 @@ def network_sections(design: Design, traffic: str = "") -> Markup:
 @cache
 def templates() -> Environment:
     """Return the templates of the report."""
-    return Environment(
+    environment = Environment(
         loader=PackageLoader("ledgerfed.audit"),
         autoescape=True,
         finalize=on_page,
@@ -95,6 +100,8 @@ def templates() -> Environment:
         trim_blocks=True,
         lstrip_blocks=True,
     )
+    environment.filters.update(prose=prose, sentence=sentence, continued=continued, nested=nested)
+    return environment
 
 
 def predicted(basis: RiskBasis) -> str:

@@ -206,7 +206,8 @@ def test_the_audit_proves_the_test_and_calls_nobody_a_cheat(refit, tmp_path):
     page = report_page(report, NAMES)
     words = " ".join("".join(ElementTree.fromstring(page)[1].itertext()).split())
     assert FINDING in words
-    assert "Flipper" not in words.partition("Did anybody cheat?")[2].partition("Limits of this audit")[0]
+    findings = words.partition("Findings")[2].partition("Main limits")[0]
+    assert ("Flipper" in findings, "The test of directions rejected 1 update" in findings) == (False, True)
     assert not OF_ONE_PASS.search(" ".join((words, *report.lines())))
     assert pdf_of(page).startswith(b"%PDF")
     assert [*json.loads(lineage(report))["activity"]] == ["ledgerfed:round-5"]

@@ -56,7 +56,7 @@ def test_the_report_has_the_sizes_and_names_one_that_the_owner_changed_alone(ver
     assert (first["size"], first["claimed"], first["counted"]) == (50, 60, 50)
     assert any("50 of 60 examples counted" in line and "config propose --size" in line for line in lines)
     page = report_page(report, NAMES)
-    section = page[page.index("<section><h2>Sizes and") :].partition("</section>")
+    section = page[page.index("<section><h3>Sizes and") :].partition("</section>")
     rows = [[cell.text for cell in row] for row in ElementTree.fromstring("".join(section[:2])).iter("tr")]
     assert rows[2][:2] == ["<b>South</b>", "7,000; changed by the owner without a vote in epoch 1"]
     assert rows[-len(PASSING) :] == [*map(list, PASSING)]

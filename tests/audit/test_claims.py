@@ -61,7 +61,7 @@ def test_text_json_and_page_have_the_table_and_the_warning_of_each_task_and_mode
     personal, lines = report.document()["personal_data"], [*report.lines()]
     assert (personal["holds"], words in personal["words"], personal["words"] in lines) == (holds, True, True)
     root = ElementTree.fromstring(report_page(report))
-    rows = [(row[0].text, row[1].text) for row in next(root.iter("table"))[1:]]
+    rows = [(row[0].text, "".join(row[1].itertext())) for row in root.find(".//table[@class='claims']")[1:]]
     assert rows == [(claim.standing, claim.what) for claim in report.claims]
     assert {f"{standing}: {what}" for standing, what in rows} <= {*lines}
     text = " ".join("".join(root.itertext()).split())
@@ -72,11 +72,11 @@ def test_text_json_and_page_have_the_table_and_the_warning_of_each_task_and_mode
 @pytest.mark.slow_after_first
 @pytest.mark.ci
 @pytest.mark.parametrize("kind", ["risks", "noise"])
-def test_the_whole_table_stands_on_the_first_page_of_the_pdf(verify, kind, monkeypatch):
+def test_the_warning_and_the_main_limits_stand_on_the_first_page_of_the_pdf(verify, kind, monkeypatch):
     monkeypatch.setattr("reportlab.rl_config.pageCompression", 0)
-    first, _ = pdf_of(report_page(verify(history_of(kind)))).split(b"(page 1)", 1)[1].split(b"(page 2)", 1)
+    first = pdf_of(report_page(verify(history_of(kind)))).split(b"page-1 Do")[1].split(b"endstream")[0]
     assert b"Personal data." in first
-    assert b"who stands behind a key" in first
+    assert b"Main limits." in first
 
 
 def test_nothing_is_proved_that_no_step_has_checked(verify):

@@ -29,6 +29,7 @@ from ledgerfed.audit.bundle import MANIFEST, SHARDS, encode_archive, open_archiv
 from ledgerfed.audit.networks import NO_EVALUATION, NO_GOSSIP, NO_STUDENTS, NO_TRAINING
 from ledgerfed.audit.page import report_page
 from ledgerfed.audit.pdf import pdf_of
+from ledgerfed.audit.prose import sentence
 from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.shards import Shards
 from ledgerfed.audit.verify import verify_bundle as verify_alone
@@ -363,7 +364,11 @@ def test_the_page_says_it_too_and_names_who_was_refused(report, monkeypatch):
     assert ["layer.weight", "4 × 6", "float32", "24"] in rows
     assert ["<i>batches</i>", "scalar", "int64, keeps the founder's values", "1"] in rows
     text = " ".join("".join(root.itertext()).split())
-    for words in (NO_TRAINING, NO_EVALUATION, "Flipper, in round", "against 1,440 in float32"):
+    for words in (
+        *map(sentence, (NO_TRAINING, NO_EVALUATION)),
+        "rejected: Flipper (in ",
+        "against 1,440 in float32",
+    ):
         assert words in text
     assert "Slow, in rounds 3 to 4: 1 model late, discounted by the factor 0.5" in text
     assert (root.find(".//i"), root.find(".//b")) == (None, None)
@@ -389,7 +394,7 @@ def test_gossip_and_distillation_are_named_as_not_covered(verify, options, said)
     found = verify(NetworkWalk(**options).history())
     for text in (report_page(found).replace("&#39;", "'"), "\n".join(found.lines())):
         for words in (*said, "No update has"):
-            assert words in text
+            assert words.lower() in text.lower()
 
 
 @pytest.mark.slow_after_first

@@ -14,7 +14,6 @@ import pytest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
-from reportlab.graphics.shapes import String
 from support.chain.generated_blocks import on_a_chain
 
 from ledgerfed.audit.bundle import open_archive, write_bundle
@@ -23,6 +22,7 @@ from ledgerfed.audit.pdf import column_widths, drawing_of, pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance, opened, signed
 from ledgerfed.audit.report import FALLEN, NOT_COMPLETE, NOT_PINNED, Status
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.audit.update_views import reputation_chart
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.data.tables.write import encode_table
 from ledgerfed.errors import VerificationError
@@ -105,20 +105,21 @@ def test_the_page_says_who_supplied_the_trusted_values(report):
     )
     page = report_page(replace(report, pinned=True, complete=True), written=written)
     text = " ".join(" ".join(Tags(page).text).split())
-    assert "Every check holds if two values are right, which the author of this report supplied" in text
+    assert "if the two hashes below are right. You have only the author's word for them" in text
     assert "holds if the author's values are right that this is the federation that the reader means" in text
     assert "by the member <north> on 2026-01-31" in text
-    assert written.check in text
+    assert written.check in text.replace("\\ ", "")
 
 
-def test_the_page_says_the_same_without_script_or_link(report):
+def test_the_page_says_the_same_without_script_or_outward_link(report):
     page = Tags(report_page(report))
-    text = " ".join(page.text)
+    text = "".join(page.text)
     assert all(step.title in text for step in report.steps)
     assert f"Every check holds if block {report.proved_by.number} of chain 31337 has the hash 0x" in text
     assert to_hex(report.rounds[2].model_hash) in text
-    assert not {"script", "link", "img", "iframe", "a"} & set(page.tags)
-    assert not {"src", "href", "onload", "onclick"} & set(page.attributes)
+    assert not {"script", "link", "img", "iframe"} & set(page.tags)
+    assert not {"src", "onload", "onclick"} & set(page.attributes)
+    assert page.attributes.count("href") == report_page(report).count('href="#')
 
 
 def sections(page):
@@ -135,13 +136,13 @@ def sections(page):
 def test_people_read_names_and_reasons_and_what_is_not_proved(report, bundle, walked):
     page = report_page(report, ["North", "South", "Łódź", "Ναύπλιο"])
     said = sections(page)
-    assert 'class="verdict "' in page
-    assert said["Rejected updates"] == ["Łódź, in round 3: it sent a copy of another update"]
+    assert 'class="verdict wait"' in page
+    assert {"3", "Łódź", "rejected: sent a copy of another update"} <= {*said["3. Rejected updates"]}
     members = said["Members"]
     assert [members[row : row + 3] for row in range(0, len(members), 4)] == [
         ["North", "2", "0"], ["South", "2", "0"], ["Łódź", "1", "1"], ["Ναύπλιο", "2", "0"],
     ]  # fmt: skip
-    assert NOT_PINNED in said["Limits of this audit"]
+    assert f"{NOT_PINNED.capitalize()}." in said["Limits of this audit"]
     trust = TrustInputs(
         config_hash=walked.config.hash(), members=walked.now.members, final_transcript=walked.now.transcript
     )
@@ -149,24 +150,19 @@ def test_people_read_names_and_reasons_and_what_is_not_proved(report, bundle, wa
     assert pdf_of(page) == pdf_of(page)
 
 
-def test_the_report_answers_below_its_table_whether_anybody_cheated(report, told):
+def test_the_report_answers_on_page_one_whether_anybody_cheated(report, told):
     def answer(found):
-        _, (title, (said, *_)), *_ = sections(report_page(found, ["North", "South", "Łódź"])).items()
-        assert title == "Did anybody cheat?"
-        return said
+        return " ".join(sections(report_page(found, ["North", "South", "Łódź"]))["Findings"])
 
     assert answer(report).startswith(
         "Nobody was convicted of breaking the protocol. Updates of these members were rejected: "
         "Łódź (in 1 of 2 rounds)."
     )
-    assert answer(told).startswith(
-        "Yes: the ledger holds proof that Łódź, member 3, member 4 broke the protocol."
-    )
-    honest = replace(report, members=tuple(replace(member, refused=0) for member in report.members))
-    assert answer(honest) == (
-        "Nobody was convicted of breaking the protocol. No update was rejected. "
-        "Whether a member's table is true, nobody else can see."
-    )
+    assert answer(told).startswith("The ledger holds proof that Łódź, member 3, member 4 broke the protocol;")
+    assert "Verified, with reservations" in report_page(replace(told, pinned=True, complete=True))
+    honest = answer(replace(report, rounds=tuple(replace(one, rejected=()) for one in report.rounds)))
+    assert honest.startswith("Nobody was convicted of breaking the protocol. No update was rejected. ")
+    assert "Whether a member's table is true, nobody else can see." in honest
 
 
 def test_no_word_of_a_table_is_broken_in_the_pdf(report):
@@ -179,27 +175,27 @@ def test_no_word_of_a_table_is_broken_in_the_pdf(report):
     for table in tables:
         for heading, width in zip(table[0], column_widths(table), strict=True):
             words = (heading.text or "").split() or [""]
-            assert max(stringWidth(word, "DejaVuSans-Bold", 7.5) for word in words) < width - 11
+            assert max(stringWidth(word, "DejaVuSans-Bold", 7) for word in words) < width - 8
 
 
 @pytest.mark.parametrize("count", [300, pytest.param(1000, marks=pytest.mark.slow)])
 def test_many_rounds_have_a_chart_in_the_pdf_as_high_as_a_few(report, count):
     def drawn(rounds):
-        page = report_page(replace(report, rounds=rounds))
-        return drawing_of(next(ElementTree.fromstring(page).iter("svg")))
+        rows = [replace(report.updates[0], round=number) for number in range(1, rounds + 1)]
+        return ElementTree.fromstring(reputation_chart(rows, str))
 
-    few = drawn(report.rounds)
-    many = drawn(tuple(replace(report.rounds[2], number=number) for number in range(1, count + 1)))
+    few, many = drawing_of(drawn(3)), drawing_of(chart := drawn(count))
     assert many.height == few.height
     assert many.width <= 480
-    labels = [part for part in many.contents if isinstance(part, String)]
-    assert all(before.x + 18 < after.x for before, after in pairwise(labels))
+    labels = [float(label.get("x")) for label in chart.iter("text") if label.text.isdigit()]
+    assert min(after - before for before, after in pairwise(labels)) > 40
 
 
 def test_a_report_of_what_fails_begins_with_that(rejected):
     page = report_page(rejected)
-    assert "<h1>Audit of a broken archive</h1>" in page
-    assert 'class="verdict bad">\nThis archive does not hold. Contract and configuration: ' in page
+    assert "<h1>Audit of a rejected bundle</h1>" in page
+    assert 'class="verdict bad">\n<p>Rejected</p>\n<p>3 of 13 checks passed, 1 failed, 9 skipped.' in page
+    assert sections(page)["Findings"][0].startswith("Check 3, contract and configuration, failed: ")
     assert "What was proved, and what was not" not in sections(page)
     assert pdf_of(page).startswith(b"%PDF")
 
@@ -354,5 +350,5 @@ def test_a_crash_is_not_listed_under_cheating_and_a_pause_is_no_failure(report):
     before, after = report_page(changed, ("north", "south", "east")).split("Updates that did not arrive")
     assert "south, in round 1" in after
     assert "south, in round 1" not in before
-    assert ("Pauses, in which" in after, "Ended without a new model" in after) == (True, False)
+    assert ("Pauses, in which" in before, "Ended without a new model" in before) == (True, False)
     assert any(line.startswith("round 2: idle pause") for line in changed.lines())

@@ -138,7 +138,7 @@ def test_the_page_shows_every_figure_and_says_what_they_are(report):
     titles = [plot.findtext("title").partition(",")[0] for plot in root.iterfind(".//svg[@class='plot']")]
     assert titles == [
         *("ROC curve", "Calibration plot", "AUROC of each member", "Forest plot of odds ratios"),
-        *("Newton step by round", "Held-out log loss by round"),
+        *("Newton step by round", "Held-out log loss by round", "Reputation by round"),
     ]
     for words in ("self-reported", "binned, held out by unit", "base model", "no certified medical device"):
         assert words in text

@@ -181,7 +181,7 @@ def test_a_whole_lying_committee_is_refused_by_both_verifiers(verify, tmp_path, 
     assert found.failure.found.startswith(f"round 2: {why}")
     assert {s.status for s in (found.steps[10], *found.steps[13:]) if s.number != step} == {Status.SKIPPED}
     assert SECOND_OPINIONS[lie] in str(refusal(tmp_path / "bundle.zip"))
-    assert "This archive does not hold" in report_page(found)
+    assert "This bundle does not hold" in report_page(found)
 
 
 def remodelled(outcome):
@@ -243,7 +243,7 @@ def test_json_and_text_have_each_sum_the_batch_given_up_and_the_faults(report):
 
 def test_the_page_says_what_verified_means_and_who_is_proved_to_have_cheated(walk, report):
     text = words_of(report)
-    assert "Yes: the ledger holds proof that <b>South</b>, =1+1, Flipper broke the protocol." in text
+    assert "The ledger holds proof that <b>South</b>, =1+1, Flipper broke the protocol;" in text
     for words in ("neither noticed nor named", "Reputation means reliability", "no differential privacy"):
         assert words in text
     assert "batch 3 in round 4" in text

@@ -84,7 +84,7 @@ def test_a_report_that_the_page_offers_comes_with_the_archive_that_it_is_about(
     demonstration: Demonstration, client: httpx.Client
 ) -> None:
     report = client.get(str(client.base_url.join("/report.html"))).text
-    assert "Every check holds" in report
+    assert "13 of 13 checks passed. 3 rounds, 18 updates admitted, 6 rejected." in report
     archive = client.get(f"/federations/{demonstration[1]['contract']}/bundle").content
     assert hashlib.sha256(archive).hexdigest() in report
 

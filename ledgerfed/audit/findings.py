@@ -1,0 +1,187 @@
+"""What page one of a report says: the counts, and a few sentences on what a reader should look into.
+
+A finding names a few members and counts the others, so that it stays short; the report's body has them all.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final
+
+from ledgerfed.audit.claims import in_rounds
+from ledgerfed.audit.conduct import is_refusal
+from ledgerfed.audit.report import AuditReport, Status
+from ledgerfed.audit.results.defence_notes import Grave, notes_on
+from ledgerfed.audit.results.lighter_updates import lighter_updates
+from ledgerfed.audit.sums import UNREVIEWED
+from ledgerfed.limits import some_of
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.replay.words import Names
+from ledgerfed.protocol.small_federation import caveats
+from ledgerfed.protocol.task import CONSORTIUM
+
+_MOST_RANGES: Final = 4
+
+
+def headline(report: AuditReport) -> str:
+    """Return how many checks passed and, if none failed, the numbers of rounds and updates."""
+    steps = Counter(step.status for step in report.steps)
+    others = {"failed": steps[Status.FAIL], "skipped": steps[Status.SKIPPED]}
+    checks = f"{steps[Status.PASS]} of {len(report.steps)} checks passed"
+    checks += "".join(f", {count} {word}" for word, count in others.items() if count)
+    if not report.passed or report.config is None or report.config.task_name == CONSORTIUM:
+        return f"{checks}."
+    begun, certified = sum(not one.idle for one in report.rounds), _certified(report)
+    rounds = counted(begun, "round") + f" ({certified:,} certified)" * (certified < begun)
+    admitted = sum(member.took_part for member in report.members)
+    rejected = sum(member.refused for member in report.members)
+    return f"{checks}. {rounds}, {counted(admitted, 'update')} admitted, {rejected:,} rejected."
+
+
+def findings(report: AuditReport, name: Names) -> list[str]:
+    """Return the findings of an audit, those on the members' conduct first; a failed one has none."""
+    if not report.passed or (config := report.config) is None:
+        return []
+    if config.task_name == CONSORTIUM:
+        return [*_breaches(report, name), *_course(report, name)]
+    return [
+        *_breaches(report, name),
+        *_rejections(report, config, name),
+        *_of_result(report, name),
+        *_course(report, name),
+    ]
+
+
+def main_limits(report: AuditReport) -> str:
+    """Return what the absence of a finding does not show; empty if the audit failed, or has no updates."""
+    if not report.passed or report.config is None or report.config.task_name == CONSORTIUM:
+        return ""
+    return " ".join(_unseen(report.config))
+
+
+def convicted(report: AuditReport) -> set[int]:
+    """Return the members of whose breach of the protocol the ledger holds proof."""
+    in_sums = report.privacy.faults if report.privacy else ()
+    return {fault.node for _, fault in in_sums}.union(*(dispute.culprits for dispute in report.disputes))
+
+
+def left_out(report: AuditReport, wanted: Callable[[Reason], bool]) -> dict[tuple[int, Reason], list[int]]:
+    """Return the rounds in which an update did not count, by member and reason, for the wanted reasons."""
+    found: dict[tuple[int, Reason], list[int]] = {}
+    for one in report.rounds:
+        for index, reason in one.rejected:
+            if wanted(Reason(reason)):
+                found.setdefault((index, Reason(reason)), []).append(one.number)
+    return found
+
+
+def not_arrived(report: AuditReport) -> dict[int, list[int]]:
+    """Return the rounds in which a member committed to an update that did not arrive, by member."""
+    found: dict[int, list[int]] = {}
+    for (index, _), rounds in left_out(
+        report, lambda why: why in (Reason.WITHHELD, Reason.OFF_ROSTER)
+    ).items():
+        found[index] = sorted(found.get(index, []) + rounds)
+    return found
+
+
+def counted(count: int, noun: str) -> str:
+    """Return "1 round" or "1,200 rounds"."""
+    return f"{count:,} {noun}{'s' * (count != 1)}"
+
+
+def _breaches(report: AuditReport, name: Names) -> Iterator[str]:
+    if culprits := convicted(report):
+        who = _named(culprits, name)
+        yield f"The ledger holds proof that {who} broke the protocol; see “Rejected updates”."
+    else:
+        yield "Nobody was convicted of breaking the protocol."
+    if liars := report.false_scorers:
+        yield f"{_named(liars, name)} signed scores that do not follow from the updates (section 3)."
+
+
+def _rejections(report: AuditReport, config: FederationConfig, name: Names) -> Iterator[str]:
+    rejected, by_test = Counter[int](), Counter[int]()
+    for (index, reason), rounds in left_out(report, is_refusal).items():
+        is_by_test = config.has_descent and reason is Reason.REVERSED
+        (by_test if is_by_test else rejected)[index] += len(rounds)
+    if rejected:
+        of = counted(_certified(report), "round")
+        who = some_of([f"{name(index)} (in {count} of {of})" for index, count in rejected.most_common()])
+        yield (
+            f"Updates of these members were rejected: {who}. That can be an attack or an honest mistake; "
+            "section 3 has the reasons."
+        )
+    else:
+        yield f"No update was rejected{' for its form or its proofs' * bool(by_test)}."
+    if by_test:
+        yield f"The test of directions rejected {counted(by_test.total(), 'update')} (section 3)."
+
+
+def _of_result(report: AuditReport, name: Names) -> Iterator[str]:
+    if report.study is not None:
+        failed = [table.name for table in report.study.in_report.results(name).tables if table.problem]
+        lacking = f" There is no result for {some_of(failed)} (section 1)." * bool(failed)
+        yield report.study.state_in_words(name) + lacking
+    notes = notes_on(report.risk.defences) if report.risk and report.risk.defences else []
+    if grave := sum(isinstance(note, Grave) for note in notes):
+        yield f"The model has {counted(grave, 'warning')}, under “What changed the result” (section 1)."
+    if lighter_updates(report.manifests, name):
+        yield "Some admitted updates counted for less, or need a second look (section 2)."
+
+
+def _course(report: AuditReport, name: Names) -> Iterator[str]:
+    if late := not_arrived(report):
+        updates = counted(sum(map(len, late.values())), "committed update")
+        yield f"{updates} of {_named(late, name)} did not arrive; that is no sign of cheating (section 3)."
+    silent = [member.index for member in report.members if not member.took_part + member.refused]
+    if silent and _certified(report):
+        yield f"No certified round has an update of {_named(silent, name)} (section 2)."
+    if aborted := [one.number for one in report.rounds if one.phase == "aborted" and not one.idle]:
+        yield f"{_rounds(aborted).capitalize()} ended without a result (section 2)."
+    if unusual := [one.number for one in report.rounds if one.findings]:
+        yield f"Members reported changed data, or the model was damped, in {_rounds(unusual)} (section 2)."
+    if changes := len(report.epochs) - 1:
+        yield f"Members or rules changed {'once' if changes == 1 else f'{changes} times'}; see “Governance”."
+
+
+def _unseen(config: FederationConfig) -> Iterator[str]:
+    if caveats(config):
+        yield "With so few members, the result rests on the honesty of each."
+    if isinstance(config.plan, AnalysisPlan):
+        yield "A lie within a member's bounds is not rejected."
+        if config.plan.has_flags:  # the results of other plans are released without pulls
+            yield "A large pull on a fit is named beside that fit."
+    elif config.has_descent:
+        yield (
+            "What the test of directions finds is statistical, and no evidence of a breach. An update that "
+            "is made to pass it is bounded, but not noticed."
+        )
+    elif config.privacy is not None:
+        yield "Updates are hidden, so a member that poisons its update within the bounds is not noticed."
+    elif not config.has_sums and config.risk is None:
+        yield "A committee that lies in its scores steers the model unnoticed."
+    if config.network is not None:
+        yield "No audit can rule out a backdoor in an update."
+    if config.privacy is not None:
+        yield f"{UNREVIEWED.capitalize()}."
+    data = "table is" if config.task_name in ("forecast", "risk") else "data are"
+    yield f"Whether a member's {data} true, nobody else can see."
+
+
+def _certified(report: AuditReport) -> int:
+    return sum(one.phase == "certified" for one in report.rounds)
+
+
+def _rounds(numbers: Sequence[int]) -> str:
+    listed = in_rounds(numbers)
+    return listed if listed.count(",") < _MOST_RANGES else counted(len(numbers), "round")
+
+
+def _named(indices: Iterable[int], name: Names) -> str:
+    return some_of([*map(name, sorted(indices))])

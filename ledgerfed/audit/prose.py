@@ -1,0 +1,38 @@
+"""Filters for templates, which set sentences and commands that were written for a terminal.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from markupsafe import Markup
+
+_CODE: Final = re.compile(r"(?<!\w)`([a-z-][^`\n]*)`(?!\w)|(?<![\w-])(--[a-z][a-z-]+|0x[0-9a-f]{40,}\b)")
+_BEFORE_A_HASH: Final = re.compile(r" (?=(?:--[a-z-]+ 0x[0-9a-f]+ ?)+$)")
+_HEADING: Final = re.compile(r"(</?h)([23])\b")
+
+
+def prose(text: str) -> Markup:
+    """Return ledgerfed's own words escaped, with options, hashes and what stands in backticks as code."""
+    parts = enumerate(_CODE.split(text))
+    return Markup().join(
+        Markup("<code>{}</code>").format(part) if at % 3 else part for at, part in parts if part
+    )
+
+
+def sentence(text: str) -> str:
+    """Return a phrase, which must not begin with a name, with a capital and a full stop."""
+    return text[:1].upper() + text[1:].removesuffix(".") + "."
+
+
+def continued(command: str) -> str:
+    """Return a command with a line for each hash at its end; a POSIX shell reads it as the same command."""
+    return " \\\n  ".join(_BEFORE_A_HASH.split(command))
+
+
+def nested(sections: Markup) -> Markup:
+    """Return sections with their headings one level lower."""
+    return Markup(_HEADING.sub(lambda tag: f"{tag[1]}{int(tag[2]) + 1}", sections))
