@@ -50,6 +50,11 @@ ANALYSES = {
     "odds": 'kind = "glm"\nformula = "dead ~ C(arm) + age"\nfamily = "binomial"',
     "hazards": 'kind = "cox"\nformula = "days ~ C(arm) + age"\nevent = "dead"',
 }
+METHODS_OF_RULES_8 = {
+    "centres": 'kind = "glm"\nformula = "dead ~ C(arm)"\nfamily = "binomial"\nsite_effects = "random"',
+    "elderly": ANALYSES["odds"] + '\nsubset = ["age >= 55"]\ncov_type = "HC0"',
+    "common": ANALYSES["hazards"] + '\nbaseline = "common"',
+}
 FLOWER_PYTHON = '#!/bin/sh\nexec "$FLOWER_PYTHON" "$@"\n'
 """Nodes note their client's interpreter, and this one is the same on every machine."""
 
@@ -67,7 +72,8 @@ def write_trial(folder):
 
 
 def write_analyses(path, *names):
-    parts = (f'\n[[analysis]]\nname = "{name}"\n{ANALYSES[name]}\n' for name in names)
+    known = ANALYSES | METHODS_OF_RULES_8
+    parts = (f'\n[[analysis]]\nname = "{name}"\n{known[name]}\n' for name in names)
     path.write_text(CODEBOOK + "".join(parts))
     return path
 
@@ -82,6 +88,7 @@ class Plan:
     inputs: str = FORECAST
     decided: tuple[str, ...] = ()
     own: tuple[str, ...] = ()
+    analyses: tuple[str, ...] = tuple(ANALYSES)
 
     @property
     def is_secure(self):
@@ -105,7 +112,7 @@ class Plan:
             (folder / "flower-python").chmod(0o755)
         elif self.inputs == STATISTICS:
             write_trial(folder)
-            write_analyses(folder / "plan.toml", *ANALYSES)
+            write_analyses(folder / "plan.toml", *self.analyses)
         elif self.inputs == RISK:
             shutil.copytree(tutorial / "risk", folder / "tables")
         else:
@@ -160,4 +167,11 @@ PLANS_OF_2E47C226 = {
     "statistics-sums": Plan(STATISTICS, ("--task", "statistics", *SECURE)),
     "risk-descent": Plan(RISK, (*_OF_RISK, *SECURE)),
     "flower-app": Plan(APP),
+}
+PLANS_OF_13704274 = {
+    **{name: PLANS[name] for name in ("forecast", "risk", "network")},
+    "risk-descent": PLANS_OF_2E47C226["risk-descent"],
+    "statistics-methods": Plan(
+        STATISTICS, ("--task", "statistics", *SECURE), analyses=(*ANALYSES, *METHODS_OF_RULES_8)
+    ),
 }

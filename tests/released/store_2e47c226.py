@@ -2,8 +2,8 @@
 
     FLOWER_PYTHON=$PWD/.venv/flower/bin/python PYTHONPATH=tests python -m released.store_2e47c226
 
-Names as arguments choose among them. The script says how the files came about, and is a pattern for the next
-release; the files themselves never change. The keys in them are made on the spot, and own nothing outside
+Names as arguments choose among them. The script says how the files came about;
+the files themselves never change. The keys in them are made on the spot, and own nothing outside
 their development chain. The trial's patients are generated. Those of the descent are the tutorial's liver
 patients (ledgerfed/data/datasets/data/liver.md has their source and licence).
 """
@@ -97,7 +97,7 @@ def store_consortium(program, stored, scratch):
 
 
 def store(program, stored, scratch):
-    (store_consortium if stored == CONSORTIUM else store_federation)(program, stored, scratch)
+    (store_consortium if stored.name == CONSORTIUM.name else store_federation)(program, stored, scratch)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,16 @@ from pathlib import Path
 import httpx
 from released.archives import STORED
 from released.clinics import ROUND_SECONDS, founder_port
-from released.plans import FORECAST, NAMES, PLANS, PLANS_OF_2E47C226, RISK, STATISTICS, Plan
+from released.plans import (
+    FORECAST,
+    NAMES,
+    PLANS,
+    PLANS_OF_2E47C226,
+    PLANS_OF_13704274,
+    RISK,
+    STATISTICS,
+    Plan,
+)
 from support.harness.waiting import PATIENCE, until
 
 MADE_IN = Path("/tmp/clinics")
@@ -40,7 +49,7 @@ class Stored:
 
     @property
     def plan(self):
-        return (PLANS | PLANS_OF_2E47C226).get(self.name, Plan())
+        return (PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274).get(self.name, Plan())
 
     @property
     def made_in(self):
@@ -59,6 +68,8 @@ FIRST = Stored("f92c6ee", "clinics")
 TASKS = {name: Stored("55f9e6c", name) for name in PLANS}
 LATER_TASKS = {name: Stored("2e47c226", name) for name in PLANS_OF_2E47C226}
 CONSORTIUM = Stored("2e47c226", "consortium")
+TASKS_OF_13704274 = {f"13704274-{name}": Stored("13704274", name) for name in PLANS_OF_13704274}
+CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"))
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 

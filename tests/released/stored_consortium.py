@@ -1,4 +1,4 @@
-"""The consortium that 2e47c226 stored, and the questions whose answers are kept beside it.
+"""The consortium that releases store, and the questions whose answers are kept beside it.
 
 It has three studies with secure aggregation: `table1` has finished, `cox` was stopped between two of its
 sums, and `risk` waits for the answers of east and west.

@@ -22,6 +22,8 @@ IN_CI = (
     "descents",
     "starting",
     "simulated_statistics",
+    "inviting",
+    "results",
 )
 KINDS = {
     "commands": ("command", "option", "argument"),
@@ -85,7 +87,7 @@ def test_what_was_given_up_was_released_and_has_a_reason():
 
 
 def test_every_release_has_a_snapshot():
-    assert {"80fc69b", "f92c6ee", "55f9e6c", "2e47c226"} <= set(SNAPSHOTS)
+    assert {"80fc69b", "f92c6ee", "55f9e6c", "2e47c226", "13704274"} <= set(SNAPSHOTS)
 
 
 @pytest.mark.parametrize("release", SNAPSHOTS)

@@ -12,11 +12,12 @@ from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, released, run
 from released.plans import FORECAST, PLANS
 from released.stored_clinics import (
     BACKED_UP,
-    CONSORTIUM,
+    CONSORTIA,
     FIRST,
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
+    TASKS_OF_13704274,
     answers,
     relocate,
     spendings,
@@ -127,14 +128,15 @@ EVERY_TASK = [
     pytest.param(
         stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer + IN_CI.get(name, [])
     )
-    for name, stored in TASKS.items()
+    for name, stored in (TASKS | TASKS_OF_13704274).items()
+    if stored.name in PLANS  # the others have finished
 ]
 
 
 @pytest.mark.parametrize("stored", EVERY_TASK)
-def test_every_task_of_55f9e6c_goes_on_beside_nodes_of_that_release(tmp_path, stored):
+def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, stored):
     """With two nodes of either program, no quorum signs unless both decide alike."""
-    folder, program = tmp_path / "clinics", released("55f9e6c", tmp_path / "program")
+    folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
     unpack(folder, stored)
     with running(folder) as clinics:
         for name in NAMES:
@@ -149,9 +151,10 @@ def test_every_task_of_55f9e6c_goes_on_beside_nodes_of_that_release(tmp_path, st
 
 
 @pytest.mark.ci
-def test_the_consortium_of_2e47c226_ends_and_starts_its_studies_beside_nodes_of_that_release(tmp_path):
-    folder, program = tmp_path / "clinics", released("2e47c226", tmp_path / "program")
-    unpack(folder, CONSORTIUM)
+@pytest.mark.parametrize("stored", CONSORTIA, ids=str)
+def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored):
+    folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
+    unpack(folder, stored)
     with running(folder) as clinics:
         for name, version in zip(NAMES, (TODAY, program, TODAY, program), strict=True):
             clinics.start(name, version)
@@ -166,9 +169,7 @@ def test_the_consortium_of_2e47c226_ends_and_starts_its_studies_beside_nodes_of_
             TODAY("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
     for study in (FINISHED, RUNNING):
         bundle = tmp_path / f"{study}.zip"
-        before, now = map(
-            certified, (answers(CONSORTIUM)[f"verify {study}"], TODAY("audit", "verify", bundle))
-        )
+        before, now = map(certified, (answers(stored)[f"verify {study}"], TODAY("audit", "verify", bundle)))
         assert (now[: len(before)], len(now) > len(before)) == (before, study == RUNNING)
         assert program("audit", "verify", bundle)["passed"]
         assert refusal(bundle, TrustInputs()) is None

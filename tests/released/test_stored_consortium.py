@@ -1,4 +1,4 @@
-"""The consortium that 2e47c226 stored opens with its finished, running and waiting study."""
+"""Each consortium that a release stored opens with its finished, running and waiting study."""
 
 from __future__ import annotations
 
@@ -7,7 +7,16 @@ import shutil
 import pytest
 from released.agreement import require_same, require_same_audit, run
 from released.plans import FOUNDER, NAMES
-from released.stored_clinics import BACKED_UP, CONSORTIUM, PASSPHRASE, answers, relocate, signed, unpack
+from released.stored_clinics import (
+    BACKED_UP,
+    CONSORTIA,
+    CONSORTIUM,
+    PASSPHRASE,
+    answers,
+    relocate,
+    signed,
+    unpack,
+)
 from released.stored_consortium import FINISHED, RUNNING, STARTED, WAITING, questions
 from support.histories.second_verifier import refusal
 
@@ -19,9 +28,14 @@ WORDS = frozenset({"detail", "notes", "sections", "remedy", "leaves", "how_often
 """Sentences may be worded anew, and some depend on the day."""
 
 
+@pytest.fixture(params=CONSORTIA, ids=str)
+def stored(request):
+    return request.param
+
+
 @pytest.fixture
-def port(tmp_path):
-    return unpack(tmp_path, CONSORTIUM)
+def port(tmp_path, stored):
+    return unpack(tmp_path, stored)
 
 
 def facts(said, folder, without):
@@ -35,32 +49,32 @@ def facts(said, folder, without):
     return said.replace(str(CONSORTIUM.made_in), str(folder)) if isinstance(said, str) else said
 
 
-def require_member(folder, name, without=()):
+def require_member(folder, stored, name, without=()):
     for what, words in questions(folder / name).items():
-        require_same(run(*words), facts(answers(CONSORTIUM)[name][what], folder, without), where=what)
+        require_same(run(*words), facts(answers(stored)[name][what], folder, without), where=what)
 
 
-def test_a_member_has_its_studies_their_results_its_terms_and_its_policy(tmp_path, port):
-    require_member(tmp_path, "south")
+def test_a_member_has_its_studies_their_results_its_terms_and_its_policy(tmp_path, stored, port):
+    require_member(tmp_path, stored, "south")
     states = {
         one["name"]: one["state"] for one in run("study", "list", "--dir", tmp_path / "south")["studies"]
     }
     assert states == {FINISHED: "finished", RUNNING: "stopped", WAITING: "proposed"}
 
 
-def test_each_studys_journal_is_kept(tmp_path, port):
+def test_each_studys_journal_is_kept(tmp_path, stored, port):
     for name in NAMES:
         run("status", "--dir", tmp_path / name)
-        for study, said in answers(CONSORTIUM)[name]["signed"].items():
+        for study, said in answers(stored)[name]["signed"].items():
             assert said["journal"]
             assert signed(tmp_path / name / "studies" / study) == said
 
 
 @pytest.mark.ci
 @pytest.mark.parametrize("study", STARTED)
-def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_path, port, study):
+def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_path, stored, port, study):
     bundle, again = tmp_path / f"{study}.zip", tmp_path / "again.zip"
-    said = answers(CONSORTIUM)[f"verify {study}"]
+    said = answers(stored)[f"verify {study}"]
     require_same_audit(run("audit", "verify", bundle), said)
     assert refusal(bundle, TrustInputs()) is None
     run("audit", "export", "--study", study, "--dir", tmp_path / FOUNDER, "-o", again)
@@ -69,12 +83,12 @@ def test_a_studys_bundle_verifies_in_both_verifiers_and_is_exported_again(tmp_pa
 
 @pytest.mark.ci
 @pytest.mark.parametrize("name", BACKED_UP)
-def test_a_backup_is_restored_with_all_studies(tmp_path, port, name):
+def test_a_backup_is_restored_with_all_studies(tmp_path, stored, port, name):
     shutil.rmtree(tmp_path / name)
     (tmp_path / "passphrase").write_text(PASSPHRASE)
     lock = "--passphrase-file", tmp_path / "passphrase"
     run("restore", tmp_path / f"{name}.backup", "--dir", tmp_path / name, *lock)
-    relocate(tmp_path, port, CONSORTIUM)
-    for study, said in answers(CONSORTIUM)[name]["signed"].items():
+    relocate(tmp_path, port, stored)
+    for study, said in answers(stored)[name]["signed"].items():
         assert set(signed(tmp_path / name / "studies" / study)["journal"]) >= set(said["journal"])
-    require_member(tmp_path, name, without=("state", "last_round"))  # its node finds these when it runs
+    require_member(tmp_path, stored, name, without=("state", "last_round"))  # its running node finds these

@@ -15,6 +15,7 @@ from released.stored_clinics import (
     LATER_TASKS,
     PASSPHRASE,
     TASKS,
+    TASKS_OF_13704274,
     answers,
     exported,
     questions,
@@ -38,7 +39,7 @@ FITTED = 1e-4
 """A member's own models are fitted anew, in floats."""
 
 
-EVERY = TASKS | LATER_TASKS
+EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274
 
 
 def each(*quick, others=pytest.mark.ci):

@@ -219,6 +219,8 @@ SCENARIOS = (
     Scenario(study_scenarios.starting, "command ledgerfed study start", is_slow=True),
     Scenario(study_scenarios.governing, "command ledgerfed audit move", is_slow=True),
     Scenario(study_scenarios.simulated_statistics, "python ledgerfed:simulate_statistics", is_slow=True),
+    Scenario(study_scenarios.inviting, "command ledgerfed study invite", is_slow=True),
+    Scenario(study_scenarios.results, "option ledgerfed results --release", is_slow=True),
 )
 
 

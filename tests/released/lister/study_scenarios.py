@@ -1,4 +1,4 @@
-"""The scenarios for what came with 2e47c226: statistics, the descent, consortia, terms and moved rounds.
+"""The scenarios for what came from 2e47c226 on: statistics, the descent, consortia, terms and moved rounds.
 
 They play in the federations that releases stored. The rules of `scenarios` hold here too.
 """
@@ -10,9 +10,9 @@ from contextlib import ExitStack
 
 import pandas as pd
 from released.lister.session import WAIT_SECONDS, Session
-from released.lister.task_scenarios import NORTH, SOUTH, asked, unpacked
+from released.lister.task_scenarios import NORTH, SOUTH, asked, unpacked, within
 from released.plans import NAMES
-from released.stored_clinics import CONSORTIUM, unpack
+from released.stored_clinics import CONSORTIA, CONSORTIUM, TASKS_OF_13704274, unpack
 from released.stored_consortium import FINISHED, RUNNING, WAITING
 from support.harness.waiting import until
 
@@ -106,6 +106,28 @@ def simulated_statistics(session: Session) -> None:
     }
     for method, result in results.items():
         session.note_table(f"simulate_statistics().{method}().table", result.table)
+
+
+def inviting(session: Session) -> None:
+    """What came with 13704274: a further member is invited, and results are released."""
+    unpack(session.folder, CONSORTIA[1])
+    session.run("policy accept", *SOUTH)
+    plan = "--task", "statistics", "--option", f"plan={FINISHED}.toml", "--purpose", "A test"
+    session.run("study propose", "three", "patients-north.csv", *plan, "--invite", "south,east", *NORTH)
+    session.run("study invite", "three", "west", *NORTH)
+    session.run("study show", "three", *NORTH)
+    session.run("results --release", "--study", FINISHED, *SOUTH)
+    session.run("key reader --exact", "statistician", "--all-studies", *SOUTH)
+    session.run("audit report", "--study", FINISHED, "-o", "report.html", *NORTH)
+
+
+def results(session: Session) -> None:
+    """The results of every task, as 13704274 stored them."""
+    for name, stored in TASKS_OF_13704274.items():
+        inner = within(session, name)
+        unpack(inner.folder, stored)
+        inner.run("results", *SOUTH)
+        inner.run("audit verify", "bundle.zip")
 
 
 def _shown(session: Session) -> object:
