@@ -2,13 +2,12 @@
 
 import re
 import shlex
-import shutil
 from contextlib import ExitStack
 from pathlib import Path
 
 import httpx
 import pytest
-from support.harness.node_processes import PROGRAM, Running
+from support.harness.node_processes import PROGRAM, Running, called
 from support.harness.waiting import PATIENCE
 
 pytestmark = pytest.mark.ci
@@ -21,9 +20,11 @@ def blocks(language):
 
 
 @pytest.fixture(scope="module")
-def on_free_ports(demonstration, tmp_path_factory):
+def on_free_ports(tmp_path_factory):
     """Runs the page's commands, and returns what puts their addresses into a text."""
-    own = shutil.copytree(demonstration[0], tmp_path_factory.mktemp("web3") / "demo")
+    own = tmp_path_factory.mktemp("web3") / "demo"
+    ended = called("demo", "--task", "forecast", "--dir", str(own))  # the shared one has another seed
+    assert ended.code == 0, ended.err
     urls = {}
 
     def moved(text):

@@ -78,10 +78,13 @@ def _names(view: View, event: TrailRecord, wanted: UpdateFilter) -> bool:
 
 def _first_page(entries: Iterator[Entry]) -> tuple[list[Entry], TrailRecord | None]:
     page: list[Entry] = []
-    for entry in entries:
-        if len(page) == EVENTS or len(_rows(page)) >= UPDATES:
+    events = updates = 0
+    for event, rows in entries:
+        if events >= EVENTS or updates >= UPDATES:
             return page, page[-1][0]
-        page.append(entry)
+        page.append((event, rows))
+        events += event.kind != "MemberRegistered"  # or a large federation's first pages would have no round
+        updates += len(rows)
     return page, None
 
 
