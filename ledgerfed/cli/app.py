@@ -40,6 +40,7 @@ from ledgerfed.cli.relay import relay
 from ledgerfed.cli.results import results
 from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
+from ledgerfed.cli.simulate_line import UnsettledTableError
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.status import status
 from ledgerfed.cli.study import study_app
@@ -181,6 +182,9 @@ def run(arguments: Sequence[str] | None = None) -> int:
             sys.stderr.write(f"{what}\n")
             return int(error.exit_code)
         return _fail(f"{what}; see --help", error.exit_code)
+    except UnsettledTableError as error:
+        code = _fail(str(error), error.exit_code)
+        say(f"  {without_secrets(error.command)}")
     except LedgerFedError as error:
         return _fail(str(error), error.exit_code)
     except (KeyboardInterrupt, typer.Abort):

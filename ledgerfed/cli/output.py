@@ -10,8 +10,9 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from itertools import groupby
-from math import isfinite
+from itertools import accumulate, groupby, pairwise
+from math import ceil, isfinite, log10
+from statistics import median
 from typing import Any, Final
 
 import typer
@@ -23,6 +24,9 @@ from ledgerfed.display.text import in_columns, visible
 _MIDNIGHT: Final = " 00:00:00"
 MOST_ROWS: Final = 200
 """The rows of a table that are printed, if they are not asked for one by one."""
+_STEPS: Final = 3
+"""A prediction interval is at least so many units of its last digit wide."""
+_ROUNDING: Final = 1e-9
 _STUDY: Final = ContextVar[str | None]("study", default=None)
 
 
@@ -57,7 +61,8 @@ def say(line: str, colour: str | None = None) -> None:
 def aligned(columns: Mapping[str, Sequence[Any]], decimal: str = ".") -> list[str]:
     """Return the columns as lines of text, the first to the left, the others to the right."""
     runs = [len(list(rows)) for _, rows in groupby(next(iter(columns.values()), ()))]
-    return in_columns((name, *_shown(values, runs, decimal)) for name, values in columns.items())
+    forms = _by_interval(columns, runs)
+    return in_columns((name, *_shown(values, runs, decimal, forms)) for name, values in columns.items())
 
 
 def shortened(
@@ -77,19 +82,38 @@ def shortened(
     return [*lines, f"the first {stop:,} of {len(first):,} rows; {remedy}"]
 
 
-def _shown(values: Sequence[Any], runs: Sequence[int], decimal: str) -> list[str]:
+def _by_interval(columns: Mapping[str, Sequence[Any]], runs: Sequence[int]) -> list[str | None]:
+    """Return for each series of forecasts a format that tells the ends of its intervals apart; else None."""
+    starts = (name for name in columns if name.endswith(" % from"))
+    bands = [(columns[name], columns.get(f"{name.removesuffix('from')}to", ())) for name in starts]
+    forms: list[str | None] = []
+    for start, stop in pairwise(accumulate(runs, initial=0)):
+        pairs = [pair for low, high in bands for pair in zip(low[start:stop], high[start:stop], strict=False)]
+        ends = [pair for pair in pairs if all(isinstance(end, float) and isfinite(end) for end in pair)]
+        largest = _largest([end for pair in ends for end in pair])
+        widths = [high - low for low, high in ends if high - low > _ROUNDING * largest]
+        form = format_for(largest)
+        if widths and form.endswith("f"):
+            form = f".{max(int(form[1:-1]), ceil(-log10(median(widths) / _STEPS)))}f"
+        forms.append(form if ends else None)
+    return forms
+
+
+def _shown(
+    values: Sequence[Any], runs: Sequence[int], decimal: str, forms: Sequence[str | None]
+) -> list[str]:
     """Return the cells of a column; `runs` are the numbers of rows of its series.
 
     The largest number sets the digits. A series that they would leave with one digit, or a single row with
-    none, gets its own.
+    none, gets its own, as does one that has a format among the `forms`.
     """
     shared, shown = format_for(_largest(values)), list[str]()
     days = all(str(value).endswith(_MIDNIGHT) for value in values)
-    for rows in runs:
+    for rows, own in zip(runs, forms, strict=True):
         run = values[len(shown) : len(shown) + rows]
         largest = _largest(run)
         digits = len(format(largest, shared).replace(".", "").lstrip("0"))
-        form = format_for(largest) if largest and digits < min(rows, 2) else shared
+        form = own or (format_for(largest) if largest and digits < min(rows, 2) else shared)
         shown += [
             format(value, f"z{form}").replace(".", decimal)
             if isinstance(value, float)

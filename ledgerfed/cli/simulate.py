@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from math import isfinite
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -10,8 +12,12 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.flags import with_flags
-from ledgerfed.cli.output import emit, shortened
+from ledgerfed.cli.output import aligned, emit, shortened
+from ledgerfed.cli.simulate_line import GROUPS, OF_FORECASTS, Line, UnsettledTableError
+from ledgerfed.cli.simulate_text import FEW_MEMBERS, FEW_ROWS, UNKNOWN, first_steps, report, with_gains
+from ledgerfed.cli.simulate_text import verdict as verdict_on
 from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
+from ledgerfed.display.numbers import format_for
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
 from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
@@ -19,6 +25,7 @@ from ledgerfed.options import Scope
 from ledgerfed.sdk.task_options import built_in, chosen_among, read_options
 
 if TYPE_CHECKING:
+    from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
     from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 
 _RIVALS_COST = 50
@@ -66,12 +73,17 @@ def simulate(
     picture: options.Picture = None,
     keep_unusual: options.KeepUnusual = False,
     as_json: options.AsJson = False,
-    task: options.Task = "forecast",
+    task: Annotated[
+        str | None,
+        typer.Option(
+            help="forecast (default): a series' next values; risk: that of an event; network: a --client."
+        ),
+    ] = None,
     modality: options.Modalities = None,
     member_col: Annotated[
         str | None,
         typer.Option(
-            help="The column that names the member; default: each series is one, or for risks `member`."
+            help="The column that names the member; default: each series is one, or for risks detected."
         ),
     ] = None,
     cases: Annotated[
@@ -119,13 +131,22 @@ def simulate(
         ),
     ] = False,
     season: options.Season = None,
+    event: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="VALUES",
+            help="The outcome's values that are the event, such as dead, or 1,2,3; default: 1 or yes.",
+            rich_help_panel="Risk",
+        ),
+    ] = None,
+    details: Annotated[bool, typer.Option("--details", help="Print more rows and measures.")] = False,
     **given: Annotated[Any, Scope.SIMULATION],
 ) -> None:
     """Simulate a federation on your own tables.
 
-    All members run on this machine. It prints their forecasts or risks, and compares local with federated
-    errors. For forecasts, each series is by default a member, and the horizon is 7. Statistics are
-    simulated in Python, with ledgerfed.simulate_statistics.
+    All members run on this machine. It says whether joining pays, from local and federated errors on held-out
+    rows. If a table is ambiguous, it prints the likeliest command. For forecasts, each series is by default a
+    member, and the horizon is 7. Statistics are simulated in Python, with ledgerfed.simulate_statistics.
 
     `ledgerfed compare` adds stronger baselines to the forecasts. `ledgerfed up --simulate` runs real nodes
     instead, each in its own process.
@@ -149,21 +170,20 @@ def simulate(
     """
     chosen = chosen_among(given, Scope.SIMULATION)
     of_app = {name: value for name, value in chosen.items() if name in built_in("network")}
+    switches = {"keep_unusual": keep_unusual, "by_modality": by_modality, "details": details}
+    of_tables = {
+        **{"task": task, "target": target, "event": event, "time": time, "horizon": None, "series": series},
+        **{"member_col": member_col, "modality": modality, "cases": cases, "level": level},
+        **{"freq": freq, "agg": agg, "season": season, "timezone": timezone, "country": country},
+        **{"sheet": sheet, "jobs": jobs, "family": family, "byzantine": hostile, "plot": picture},
+        **{name: value for name, value in chosen.items() if name not in of_app},
+        **{name: True for name, is_on in switches.items() if is_on},
+        "privacy": privacy,
+    }
     if client is not None:
         from ledgerfed.cli.simulate_app import simulate_app
 
-        of_tables = {
-            **{"level": level, "target": target, "time": time, "series": series},
-            **{
-                "byzantine": hostile,
-                "plot": picture,
-                "keep_unusual": keep_unusual or None,
-                "modality": modality,
-                "by_modality": by_modality or None,
-            },
-            **{"member_col": member_col, "cases": cases, "freq": freq, "agg": agg, "season": season},
-            **{"timezone": timezone, "country": country, "sheet": sheet, "jobs": jobs, "family": family},
-            **{name: value for name, value in chosen.items() if name not in of_app},
+        of_tables |= {
             "privacy": None if privacy == "open" else privacy,
             "task": None if task in ("forecast", "network") else task,
         }
@@ -180,17 +200,52 @@ def simulate(
         raise typer.BadParameter(
             f"{rounds} is not in the range 1<=x<={_MOST_ROUNDS}.", param_hint="'--rounds'"
         )
-    horizon, ignore = given["horizon"], given["ignore"]
-    if task == "forecast":
-        _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
+    others = {"members": members, "rounds": rounds, "output": output, "json": as_json or None}
+    _simulate_tables(Line(files or (), of_tables | others))
+
+
+def _simulate_tables(line: Line) -> None:
+    """Check the options, settle the roles of the columns, and run; or refuse with a command that runs."""
+    is_risk = line["task"] == "risk"
+    if line["task"] in (None, "forecast"):
+        _refuse_wide(line)
+    _require_simulated("forecast" if line["task"] is None else line["task"])
+    from ledgerfed.cli.simulate_risk import require_output, simulate_risk
+    from ledgerfed.cli.simulate_roles import Roles
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.membership.secure_settings import require_mode
+
+    if is_risk:
+        require_output(_of_risk(line), line["output"])
+    else:
+        _require_spared(line.files, line["output"], line["plot"], named_places(line["modality"]))
+    roles = Roles(line, _train)
+    try:
+        line, notes = roles.settled()
+        if is_risk:
+            as_json, details = bool(line["json"]), bool(line["details"])
+            simulate_risk(_of_risk(line), line["output"], as_json=as_json, details=details, notes=notes)
+        else:
+            _forecast(line)
+    except InvalidValueError as error:
+        raise roles.refusal(error) from None
+
+
+def _train(line: Line, on_progress: Callable[[str], None]) -> object:
+    """Return the federation of a command, which neither prints nor writes."""
+    from ledgerfed.cli import simulate_risk
+
+    if line["task"] == "risk":
+        return simulate_risk.trained(_of_risk(line), on_progress)
+    asked = _of_forecast(line)
+    asked = replace(asked, jobs=1, settings={**asked.settings, "on_progress": on_progress})
+    with trained(asked, line["output"]) as (_, _, federation):
+        return federation
+
+
+def _require_simulated(task: str) -> None:
     from ledgerfed.membership.task import require_task
     from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
 
-    mode = require_mode("open" if privacy is None else privacy)
-    places = named_places(modality)
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country), "season": season}
     if require_task(task) == NETWORK:
         raise ConfigurationError(
             "name a Flower app with --client FOLDER; other networks are simulated in Python: "
@@ -204,53 +259,70 @@ def simulate(
         raise ConfigurationError(
             f"this command simulates forecasts and risks, got --task {task}; run it with `ledgerfed init`"
         )
-    if task == RISK:
-        from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
-        from ledgerfed.cli.simulate_risk import simulate_risk
 
-        _require_absent("forecast", byzantine=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
-        _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, family=family, **timing)
-        risks = AskedOfRisk(
-            files=files or (),
-            modalities=places,
-            member_col=member_col,
-            target=target,
-            time=time,
-            series=series,
-            horizon=horizon,
-            cases=cases,
-            levels=level or (),
-            privacy=privacy,
-            epsilon=given["epsilon"],
-            delta=given["delta"],
-            settings=read_options(RISK, built_in(RISK, Scope.SIMULATION), chosen, Scope.SIMULATION),
-            by_modality=by_modality,
-        )
-        simulate_risk(risks, output, as_json=as_json)
-        return
-    _require_absent(RISK, cases=cases, by_modality=by_modality)
-    read_options(FORECAST, built_in(FORECAST, Scope.SIMULATION), chosen, Scope.SIMULATION)
-    settings = {
-        "byzantine": dict(map(_attack, hostile or ())),
-        "rounds": rounds,
-        "privacy": mode,
-        "keep_unusual": keep_unusual,
-        "modalities": places,
-        "ignore": ignore,
-        "n_members": members,
-    }
-    asked = Asked(
-        files=files or (),
-        columns=(target, time, series),
-        sheet=sheet,
-        member_col=member_col,
-        horizon=_steps(horizon),
-        jobs=jobs,
-        timing=timing,
-        settings=settings,
-        families=family or (),
+
+def _of_risk(line: Line) -> AskedOfRisk:
+    from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
+    from ledgerfed.membership.modality_tables import named_places
+
+    _privacy(line)
+    _require_absent("forecast", **line.given(f"plot {OF_FORECASTS}"))
+    return AskedOfRisk(
+        files=line.files,
+        modalities=named_places(line["modality"]),
+        levels=line["level"] or (),
+        events=line["event"] or (),
+        settings=_settings("risk", line),
+        by_modality=bool(line["by_modality"]),
+        **line.given("member_col members target time series horizon cases privacy epsilon delta"),
     )
-    _forecast(asked, level or [80], output, picture, as_json=as_json)
+
+
+def _of_forecast(line: Line) -> Asked:
+    from ledgerfed.membership.modality_tables import named_places
+
+    _require_absent("risk", **line.given("cases by_modality event"))
+    _settings("forecast", line)
+    return Asked(
+        files=line.files,
+        columns=(line["target"], line["time"], line["series"]),
+        horizon=_steps(line["horizon"]),
+        timing={**line.given("freq agg timezone season"), "country": countries(line["country"])},
+        settings={
+            "byzantine": dict(map(_attack, line["byzantine"] or ())),
+            "rounds": line["rounds"],
+            "privacy": _privacy(line),
+            "keep_unusual": bool(line["keep_unusual"]),
+            "modalities": named_places(line["modality"]),
+            "ignore": line["ignore"],
+            "n_members": line["members"],
+        },
+        families=line["family"] or (),
+        **line.given("sheet member_col jobs"),
+    )
+
+
+def _privacy(line: Line) -> str:
+    from ledgerfed.membership.secure_settings import require_mode
+
+    return require_mode("open" if line["privacy"] is None else line["privacy"])
+
+
+def _settings(task: str, line: Line) -> dict[str, Any]:
+    """Return the task's settings; ConfigurationError: the line has one of another task."""
+    chosen = chosen_among({name: line[name] for name in line.options}, Scope.SIMULATION)
+    return read_options(task, built_in(task, Scope.SIMULATION), chosen, Scope.SIMULATION)
+
+
+def _refuse_wide(line: Line) -> None:
+    """Raise as `_refuse_at_once`, with the command that groups too many series."""
+    horizon = _steps(line["horizon"])
+    try:
+        _refuse_at_once(
+            line.files, horizon, *line.given("target time series member_col members ignore").values()
+        )
+    except InvalidValueError as error:
+        raise UnsettledTableError(f"{error}:", str(line.changed(members=GROUPS))) from None
 
 
 def _refuse_at_once(files: Sequence[Path], horizon: int, *roles: object) -> None:
@@ -292,15 +364,12 @@ def _steps(horizon: str | None) -> int:
     return checked_horizon(steps)
 
 
-def _forecast(
-    asked: Asked, levels: list[float], output: Path | None, picture: Path | None, *, as_json: bool
-) -> None:
-    from ledgerfed.data.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
+def _forecast(line: Line) -> None:
+    from ledgerfed.data.tables.write import FOR_PEOPLE, plain, write_table
     from ledgerfed.tasks.forecast.model.frame import for_people, forecast_columns
 
-    _require_spared(asked.files, output, picture, asked.settings["modalities"])
-    if output is not None:
-        checked_ending(output)
+    asked, levels, output, picture = _of_forecast(line), line["level"] or [80], line["output"], line["plot"]
+    as_json = bool(line["json"])
     with trained(asked, output) as (found, own, federation):
         forecasts = federation.forecasts(level=levels)
         names, written = federation.columns, []
@@ -317,9 +386,7 @@ def _forecast(
             federation.plot(picture, levels[0])
             written.append(f"wrote a picture to {picture}")
         errors, gain = federation.compare_rows(), federation.gain()
-    notes = [*found.notes, *federation.notes, *forecasts.notes]
-    if as_json or not federation.trained_together:  # otherwise the summary has them
-        notes += federation.not_compared()
+    notes = [*found.notes, *federation.notes, *forecasts.notes, *federation.not_compared()]
     document = {
         "notes": notes,
         "forecasts": plain(federation.with_keys(columns), own.iso) if as_json else {},
@@ -328,8 +395,10 @@ def _forecast(
         "gain": gain and gain.document(),
         "summary": federation.summary(),
     }
-    shown = [] if as_json else shortened(plain(headed, own), own.decimal)
-    lines = [*notes, "", *shown, "", *_comparison(federation, own.decimal), *written]
+    tables = (
+        [] if as_json else _tables(federation, plain(headed, own), own.decimal, details=bool(line["details"]))
+    )
+    lines = report(_verdict(federation), *tables, notes=[*federation.summary()[1:], *notes], last=written)
     emit(document, as_json=as_json, lines=lines)
 
 
@@ -416,7 +485,7 @@ def compare(
         draw_worth(found, said[0]).savefig(picture, dpi=110)
         said.append(f"wrote a picture to {picture}")
     notes = [*read.notes, *federation.notes]
-    columns = _columns(rows)
+    columns = _columns(rows, own.decimal)
     if not together:
         del columns["federated"]
     lines = [
@@ -437,10 +506,14 @@ def compare(
 def _require_spared(
     files: Sequence[Path], output: Path | None, picture: Path | None, modalities: Mapping[str, str]
 ) -> None:
-    """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
+    """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output.
+
+    InvalidValueError: the `output` has no ending of a table.
+    """
     if output is None and picture is None:
         return
     from ledgerfed.data.tables.read import files_of
+    from ledgerfed.data.tables.write import checked_ending
     from ledgerfed.tasks.forecast.model.plugins import model_files
 
     if picture is not None:
@@ -449,6 +522,8 @@ def _require_spared(
         picture = saved_as(picture)
     others = [file for place in modalities.values() for file in files_of(place)]
     require_spared([*files, *others, *model_files()], [output, picture])
+    if output is not None:
+        checked_ending(output)
 
 
 def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
@@ -457,20 +532,20 @@ def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[di
     return [dict(zip(columns, cells, strict=True)) for cells in zip(*columns.values(), strict=True)]
 
 
-def _columns(rows: Sequence[Mapping[str, Any]]) -> dict[str, list[Any]]:
-    """Return a table of errors, with the gain and its interval in per cent if there is one."""
+def _columns(rows: Sequence[Mapping[str, Any]], decimal: str) -> dict[str, list[Any]]:
+    """Return a table of errors, each row with its own digits, and with the gain if there is one."""
     from ledgerfed.tasks.forecast.simulation.comparison import MODEL_NAMES
 
     key, *others = rows[0]
     headings = {key: key} | {name: MODEL_NAMES.get(name, name) for name in others}
-    columns = {heading: [row[name] for row in rows] for name, heading in headings.items()}
-    if "gain" in columns:  # there is none without a federation
-        columns["gain"] = [f"{gain:z.0f} %" for gain in columns["gain"]]
-        ends = zip(columns.pop("gain-lo-95"), columns.pop("gain-hi-95"), strict=True)
-        columns["95 % interval"] = [
-            "-" if low is None else f"{low:z.0f} to {high:z.0f} %" for low, high in ends
-        ]
-    return columns
+    shown = []
+    for row in rows:
+        errors = {name: row[name] for name in others if isinstance(row[name], float) and "gain" not in name}
+        form = format_for(max(filter(isfinite, errors.values()), default=0.0))
+        shown.append(
+            {**row, **{name: format(one, form).replace(".", decimal) for name, one in errors.items()}}
+        )
+    return with_gains({heading: [row[name] for row in shown] for name, heading in headings.items()}, decimal)
 
 
 def _attack(text: str) -> tuple[str, str]:
@@ -480,17 +555,38 @@ def _attack(text: str) -> tuple[str, str]:
     return member, attack
 
 
-def _comparison(federation: Simulation, decimal: str) -> list[str]:
-    """Return each member's errors, what joining is worth on average, and who was refused."""
+def _verdict(federation: Simulation) -> list[str]:
+    from ledgerfed.tasks.forecast.simulation.comparison import NO_DIFFERENCE
+    from ledgerfed.tasks.forecast.simulation.gains import span
+
+    if len(federation.members) == 1:
+        return [f"{UNKNOWN} from one member; add the series of others."]
+    if not federation.trained_together:
+        return [f"{UNKNOWN}: too few members can train."]
+    if (gain := federation.gain()) is None:
+        remedy = "give more rows" + ", or try --horizon 1" * (federation.h > 1)
+        return [f"{UNKNOWN}: no series could be tested; {remedy}."]
+    measure = f"the RMSE at a horizon of {span(federation.h, federation.frequency)}"
+    return verdict_on(gain, measure, len(federation.compare_rows()), NO_DIFFERENCE)
+
+
+def _tables(
+    federation: Simulation, forecasts: Mapping[str, Sequence[Any]], decimal: str, *, details: bool
+) -> list[list[str]]:
+    """Return the members' errors and the forecasts; without `details`, FEW_ROWS rows of both together."""
     from ledgerfed.tasks.forecast.simulation.gains import last_season, span
 
-    rows, worth = federation.compare_rows(), federation.summary()
-    if not rows:
-        return ["too few rows to say how far off forecasts are", *worth[1:]]
-    tested = span(federation.tested_rows, federation.frequency)
-    return [
-        f"RMSE on the newest {tested}, which were held out, in the target's unit;",
-        f"naive repeats {last_season(federation.frequency)}, local uses only the member's own rows:",
-        *shortened(_columns(rows), decimal, _ALL_ERRORS),
-        *(["", *worth] if worth else []),
-    ]
+    rows, errors = federation.compare_rows(), ["too few rows to say how far off forecasts are"]
+    if shown := rows if details else rows[:FEW_MEMBERS]:
+        tested, season = span(federation.tested_rows, federation.frequency), last_season(federation.frequency)
+        errors = [
+            f"RMSE on the newest {tested}, which were held out; naive repeats {season}:",
+            *shortened(_columns(shown, decimal), decimal, _ALL_ERRORS),
+            *[f"the first {len(shown)} of {len(rows):,} members"] * (len(shown) < len(rows)),
+        ]
+    if details:
+        return [errors, shortened(forecasts, decimal)]
+    first = aligned(first_steps(forecasts, FEW_ROWS - len(shown)), decimal)
+    count, total = len(first) - 1, len(next(iter(forecasts.values())))
+    rest = f"{count} of {total:,} forecasts; --details prints more, and -o FILE writes all"
+    return [errors, [*first, *[rest] * (count < total)]]

@@ -3,19 +3,25 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ledgerfed.cli import risk_text
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.simulate_text import FEW_ROWS, report, verdict, with_gains
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.data.tables.write import checked_ending
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.tasks.risk.options import refuse_open_limits
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +42,8 @@ class Asked:
     delta: float | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
     by_modality: bool = False
+    members: int | None = None
+    events: Sequence[str] = ()
 
     def __post_init__(self) -> None:
         if len(self.files) != 1:
@@ -48,64 +56,122 @@ class Asked:
             raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
 
 
-def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
-    """Print each member's gain; with cases or an `output` also risks, by default those of all units."""
+def trained(asked: Asked, on_progress: Callable[[str], None] | None = None) -> RiskSimulation:
+    """Return the federation that is asked for."""
     import ledgerfed as lf
 
+    return lf.simulate_risk(
+        asked.files[0],
+        modalities=asked.modalities,
+        member_col=asked.member_col or "member",
+        n_members=asked.members,
+        outcome=asked.target or "y",
+        event=asked.events,
+        id_col=asked.series or "unique_id",
+        time_col=asked.time or "ds",
+        privacy=asked.privacy,
+        on_progress=on_progress,
+        **{"horizon": asked.horizon or "", "epsilon": asked.epsilon, "delta": asked.delta, **asked.settings},
+    )
+
+
+def require_output(asked: Asked, output: Path | None) -> None:
+    """Raise ConfigurationError if the output is an input, and InvalidValueError if it is no table."""
     tables = [file for place in asked.modalities.values() for file in files_of(place)]
     require_spared([*asked.files, asked.cases, *tables], [output])
     if output is not None:
         checked_ending(output)
-    federation = lf.simulate_risk(
-        asked.files[0],
-        modalities=asked.modalities,
-        member_col=asked.member_col or "member",
-        outcome=asked.target or "y",
-        id_col=asked.series or "unique_id",
-        time_col=asked.time or "ds",
-        privacy=asked.privacy,
-        **{"horizon": asked.horizon or "", "epsilon": asked.epsilon, "delta": asked.delta, **asked.settings},
-    )
+
+
+def simulate_risk(
+    asked: Asked, output: Path | None, *, as_json: bool, details: bool = False, notes: Sequence[str] = ()
+) -> None:
+    """Print whether joining pays; with cases or an `output` also risks, by default those of all units."""
+    require_output(asked, output)
     level = next(iter(asked.levels), 95)
-    found = {
-        "compare": federation.compare(),
-        "coefficients": federation.coefficients(level),
-        "rounds": federation.rounds(),
-        "members": federation.cases(),
-    }
-    if asked.by_modality:
-        found["by_modality"] = federation.compare(by="modality")
-    notes, lines = list(federation.notes), []
-    if asked.cases is not None or output is not None:
-        with warnings.catch_warnings(record=True) as warned:
-            warnings.simplefilter("always", UserWarning)
-            risks = risk_text.ranked(federation.predict(asked.cases, level=level))
-        found["risks"], notes = risks, list(dict.fromkeys((*notes, *(str(one.message) for one in warned))))
-        shown = (
-            risk_text.risk_lines(risks, level, None)
-            if output is None
-            else [risk_text.written_risks(risks, output)]
-        )
-        lines = ["", *shown, *risk_text.doubt_lines(risks), risk_text.NO_DEVICE]
+    with warnings.catch_warnings(record=True) as warned:
+        warnings.simplefilter("always", UserWarning)
+        federation = trained(asked)
+        found = {
+            "compare": federation.compare(),
+            "coefficients": federation.coefficients(level),
+            "rounds": federation.rounds(),
+            "members": federation.cases(),
+        }
+        if asked.by_modality:
+            found["by_modality"] = federation.compare(by="modality")
+        if asked.cases is not None or output is not None:
+            found["risks"] = risk_text.ranked(federation.predict(asked.cases, level=level))
+    notes = [*dict.fromkeys((*notes, *federation.notes, *(str(one.message) for one in warned)))]
     document = {"notes": notes, **{name: risk_text.json_columns(frame) for name, frame in found.items()}}
     document["gain"] = federation.held_out().gain().document()
-    compared = [
-        "",
-        *risk_text.counted_lines(found["members"]),
-        "on each member's held-out patients or machines:",
-        *risk_text.table_lines(found["compare"]),
-        *federation.summary(),
-    ]
-    if asked.by_modality:
-        compared += [
-            "",
+    tables = [*_tables(federation, found, level, details=details)]
+    last = [] if details else ["--details adds calibration and odds ratios; --json has all"]
+    if len(federation.basis.modalities) > 1 and not asked.by_modality:
+        last.append("--by-modality shows what each modality adds")
+    if asked.cases is None:  # the notes of the training have named these columns
+        notes = [note for note in notes if note in federation.notes or "does not name" not in note]
+    if (risks := found.get("risks")) is not None:
+        notes = [*notes, *risk_text.doubt_lines(risks), risk_text.NO_DEVICE]
+        if output is None:
+            tables.append([*risk_text.risk_lines(risks, level, None)])
+        else:
+            last.append(risk_text.written_risks(risks, output))
+    first, notes = [*_verdict(asked, federation)], [*federation.summary()[1:], *notes]
+    emit(document, as_json=as_json, lines=report(first, *tables, notes=notes, last=last))
+
+
+def _verdict(asked: Asked, federation: RiskSimulation) -> Iterator[str]:
+    held_out = federation.held_out()
+    counted = len(held_out.with_both_outcomes())
+    yield from verdict(held_out.gain(), "the log loss", counted)
+    if others := len(federation.members) - counted:
+        yield f"It leaves out {others} of {len(federation.members)} members, which lack one of the outcomes."
+    if asked.members:
+        yield "The members are random parts of one table. Real sites differ more, and may gain less."
+    if any("the outcome away" in note for note in federation.notes):
+        yield "A predictor nearly gives the outcome away (see the notes); is it known beforehand?"
+
+
+def _tables(
+    federation: RiskSimulation, found: Mapping[str, pd.DataFrame], level: float, *, details: bool
+) -> Iterator[list[str]]:
+    if details:
+        yield [
+            *risk_text.counted_lines(found["members"]),
+            f"on each member's held-out patients or machines, after {len(found['rounds'])} rounds:",
+            *risk_text.table_lines(found["compare"]),
+        ]
+    else:
+        of_log = (
+            f"a case is a patient or machine at risk at one time, followed for {federation.basis.horizon}"
+        )
+        yield [*_by_member(found["compare"]), *[of_log] * bool(federation.basis.horizon)]
+    if "by_modality" in found:
+        yield [
             "the federated model on each modality alone, and on all together; the gain is over all together:",
             *risk_text.table_lines(found["by_modality"]),
             *federation.summary(by="modality"),
         ]
-    elif len(federation.basis.modalities) > 1:
-        compared.append("--by-modality shows what each modality adds")
-    ended = f"{len(found['rounds'])} rounds; --json has them, and the odds ratios"
-    if not federation.basis.is_penalised:
-        compared += ["", *risk_text.ratio_lines(found["coefficients"], level, risk_text.SHOWN)]
-    emit(document, as_json=as_json, lines=[*notes, *compared, ended, *lines])
+    if details or not federation.basis.is_penalised:
+        yield risk_text.ratio_lines(found["coefficients"], level, risk_text.SHOWN)
+
+
+def _by_member(compared: pd.DataFrame) -> list[str]:
+    """Return a row for each of the first members, with the AUROC of each model."""
+    models = {str(name): risk_text.columns_of(rows) for name, rows in compared.groupby("model", sort=False)}
+    own = models["federated"]
+    columns = {
+        **{name: own[name] for name in ("member", "cases", "events")},
+        **{
+            name: ["-" if one is None else f"{one:.3f}" for one in rows["auroc"]]
+            for name, rows in models.items()
+        },
+        **{name: values for name, values in own.items() if name.startswith("gain")},
+    }
+    members = len(own["member"])
+    return [
+        "AUROC on held-out patients or machines, and the gain in log loss:",
+        *aligned({name: values[:FEW_ROWS] for name, values in with_gains(columns).items()}),
+        *[f"the first {FEW_ROWS} of {members:,} members"] * (members > FEW_ROWS),
+    ]

@@ -24,7 +24,9 @@ Ignored = Annotated[
 ]
 Members = Annotated[
     int | None,
-    typer.Option("--members", min=1, help="Deal the series into so many members; or --member-col."),
+    typer.Option(
+        "--members", min=1, help="Split the series in turn, or the patients at random, into so many members."
+    ),
 ]
 Country = Annotated[
     str | None,
@@ -84,13 +86,20 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
     Its processes run until the context ends; by default there are enough for `cost` times the usual work.
     """
     from ledgerfed.data.tables.simulation_files import read_files
+    from ledgerfed.data.tables.table import names_among
     from ledgerfed.data.tables.timing import Timing
     from ledgerfed.tasks.forecast.simulation.members import grouped
 
     timing, (default, own) = Timing(**asked.timing).checked(), families(asked.families)
+    ignore = asked.settings.get("ignore") or ()
     if asked.files:
         found = read_files(
-            asked.files, *asked.columns, sheet=asked.sheet, timing=timing, member=asked.member_col
+            asked.files,
+            *asked.columns,
+            sheet=asked.sheet,
+            timing=timing,
+            member=asked.member_col,
+            ignore=ignore,
         )
     else:
         from ledgerfed.tasks.forecast.simulation.example import example
@@ -114,7 +123,7 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
             family=ByMember(own, default),
             executor=executor,
             **asked.timing,
-            **asked.settings,
+            **{**asked.settings, "ignore": names_among(found.frame.columns, ignore)},
         )
         yield found, found.writing, federation
 

@@ -100,7 +100,7 @@ def test_outcomes_and_event_logs_are_simulated(clinics: Path) -> None:
     assert done.code == 0, done.out + done.err
     assert done.out.count("lack 'labs', and predict without it: west") == 2
     for clinic in HOMES:
-        assert len(re.findall(rf"^{clinic} +federated ", done.out, re.MULTILINE)) == 2
+        assert len(re.findall(rf"^{clinic} +\d+ +\d+( +[01]\.\d+){{3}} ", done.out, re.MULTILINE)) == 2
 
 
 @pytest.mark.slow

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -180,12 +181,22 @@ def _answers(source: Source, outcome: str) -> tuple[Floats, list[str]]:
         raise InvalidValueError(
             f"{source.origin}, row {wrong.argmax() + 1}: {outcome!r} holds {listed(others)}; write 1 for an "
             "event and 0 for none (or true and false, yes and no), and leave an unknown outcome empty; or "
-            f"say which is the event in the column settings: {toml_key(outcome)} = "
-            "{values = {EVENT = 1, NONE = 0}}"
+            f"say which is the event in {_settings_for(source, outcome)}"
         )
     if np.isnan(y).all():
         raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")
     return y, [f"{source.origin}, {outcome!r}: read {', '.join(said)}"] if said else []
+
+
+def _settings_for(source: Source, outcome: str) -> str:
+    """Return where an outcome is recoded, and the text; of grades from 0 on, all others are the event."""
+    grades = sorted({*labels(source.frame[outcome])} - {""})
+    are_grades = grades[0] == "0" and all(len(grade) == 1 and grade.isdecimal() for grade in grades)
+    values = ", ".join(f"{grade} = 1" for grade in grades[1:]) if are_grades else "EVENT = 1, NONE = 0"
+    setting = f"{toml_key(outcome)} = {{values = {{{values}}}}}"
+    if not os.path.isfile(source.origin):
+        return f"the column settings: {setting}"
+    return f"{Path(source.origin).with_suffix('.columns.toml')}, with the line outcomes.{setting}"
 
 
 def _without_gaps(

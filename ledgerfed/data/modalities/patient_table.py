@@ -3,7 +3,7 @@
 Rules:
 - the outcome, its time, the entry of a survival time, the id and the member are never attributes;
 - without a named column of ids, `id_columns` finds one. Without any, each row is a patient, and is called by
-  its number;
+  its number. So it is if the column is named as `ROWS`;
 - a predictor that is chosen or pinned is never taken for REDCap's ids. Nor is the first field of an export
   with no events and one row for each record: a node that has known its patients by their rows must go on
   doing so (`risk.model.row_identity`). That field is left out;
@@ -33,6 +33,7 @@ from ledgerfed.data.modalities.id_columns import (
 from ledgerfed.data.modalities.labels import counted, labels, listed
 from ledgerfed.data.modalities.redcap import row_keys
 from ledgerfed.data.modalities.source import Data, Source, open_source, with_categories, with_id
+from ledgerfed.data.tables.headings import ROWS
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 USUAL_TIME: Final = "ds"
@@ -82,7 +83,7 @@ class PatientTable:
         """
         source, roles = self.source, self.roles
         self._require(roles.outcome, "outcomes", "--target, or `outcome` in Python")
-        if roles.id_col != USUAL_ID and (not self.has_ids or source.find(roles.id_col) is None):
+        if roles.id_col not in (USUAL_ID, ROWS) and (not self.has_ids or source.find(roles.id_col) is None):
             self._refuse(roles.id_col, "ids", "--series, or `id_col` in Python")
         if roles.member_col is not None:
             self._require(roles.member_col, "members", "--member-col, or `member_col` in Python")
@@ -163,7 +164,7 @@ def open_patients(name: str, data: Data, roles: Roles) -> PatientTable:
     frame, member, outcome = source.frame, source.find(roles.member_col), source.find(roles.outcome)
     fields = {member, outcome, *map(source.find, (roles.time_col, *roles.predictors))}
     needed = slice(None) if outcome is None else frame[outcome].notna().to_numpy()
-    found = find_ids(frame, fields, member=member, needed=needed)
+    found = None if roles.id_col == ROWS else find_ids(frame, fields, member=member, needed=needed)
     # again, since only a column that is named stays text: 007 and 7 are two ids
     if found is not None and found == usual_id(frame.columns, fields):
         return PatientTable(read(found), roles, found, has_ids=True)

@@ -3,6 +3,7 @@
 Rules:
 - times that run across the columns are turned into rows (`tables.across`); `tables.time_axis` finds them;
 - rows without a time are named and left out: any number of remarks, footers and totals, a few with values;
+- with `ROWS` as the time, the rows are counted;
 - the cells that a short row lacks are empty;
 - marks such as `.`, `..` and `:` are missing values (`numbers.NOT_AVAILABLE`);
 - numbers may have flags, and the target a unit (`tables.annotations`).
@@ -22,6 +23,7 @@ from ledgerfed.data.series.arrays import Integers
 from ledgerfed.data.tables.across import YEAR, is_part_of_year, names_months, times_across, turned
 from ledgerfed.data.tables.annotations import bare_numbers, has_flags, is_value
 from ledgerfed.data.tables.headers import Body
+from ledgerfed.data.tables.headings import ROWS
 from ledgerfed.data.tables.numbers import NOT_AVAILABLE, is_number, read_numbers
 from ledgerfed.data.tables.periods import is_longer, is_period
 from ledgerfed.data.tables.table import (
@@ -67,6 +69,8 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
     if across:
         columns, said, notes = _long(body, columns, across, said)
         rows, labels = np.repeat(rows, len(across)), list(columns)[:-1]
+    elif said.time == ROWS and find_name(columns, ROWS) is None:
+        columns = {ROWS: [str(row + 1) for row in rows.tolist()], **columns}
     where = Places(word, body.rows.lines[rows])
     taken = {find_name(columns, given) for given in (said.target, *said.others) if given}
     axis = find_axis(body.rows.place, columns, where, said.time, set(filter(None, taken)))

@@ -27,7 +27,7 @@ from ledgerfed.data.tables.read import read_dated, writing_of
 from ledgerfed.data.tables.schema import EACH_COLUMN, Layout, lay_out, measures, offsets_of, time_column
 from ledgerfed.data.tables.series_keys import holds_several
 from ledgerfed.data.tables.spellings import Spelling
-from ledgerfed.data.tables.table import Kind, Table, free_name
+from ledgerfed.data.tables.table import Kind, Table, free_name, names_among
 from ledgerfed.data.tables.timing import Timing
 from ledgerfed.errors import InvalidValueError
 
@@ -58,19 +58,24 @@ def read_files(
     sheet: str | None = None,
     timing: Timing = Timing(),
     member: str | None = None,
+    ignore: Sequence[str] = (),
 ) -> Found:
     """Return the rows of the files; the columns' roles are found unless they are given.
+
+    The columns to `ignore` get no role, and stay in the frame.
 
     Raises:
         NotFoundError: there is no such file or column.
         InvalidValueError: a file is no table, or the role of a column is ambiguous.
     """
-    tables = [read_dated(str(path), sheet=sheet, time=time, named=(target, series, member)) for path in paths]
+    given = (target, series, member, *ignore)
+    tables = [read_dated(str(path), sheet=sheet, time=time, named=given) for path in paths]
+    ignored = names_among(tables[0].columns, ignore)
     if len(tables) == 1:
-        found = _from_one(tables[0], target, series, timing, member and tables[0].require(member))
+        found = _from_one(tables[0], target, series, timing, member and tables[0].require(member), ignored)
     else:
         named = [replace(table, name=name) for table, name in zip(tables, _names(paths), strict=True)]
-        found = _from_each(named, target, timing, member)
+        found = _from_each(named, target, timing, member, ignored)
     return replace(found, writing=writing_of(tables[0], found.names.target))
 
 
@@ -87,17 +92,23 @@ def _names(paths: Sequence[Path]) -> list[str]:
 
 
 def _from_one(
-    table: Table, target: str | None, series: str | None, timing: Timing, member: str | None
+    table: Table,
+    target: str | None,
+    series: str | None,
+    timing: Timing,
+    member: str | None,
+    ignored: Sequence[str],
 ) -> Found:
     time = time_column(table, None)
-    if series is None and target is None and "y" not in table.columns and not table.of(Kind.TEXT):
-        free = [name for name in table.columns if name != member]
+    has_text = bool({*table.of(Kind.TEXT)} - {*ignored})
+    if series is None and target is None and "y" not in table.columns and not has_text:
+        free = [name for name in table.columns if name not in (member, *ignored)]
         numbers = [name for name in measures(table, free) if not is_flag(table.columns[name].values)]
         if len(numbers) == 1:
             target = numbers[0]
         elif not holds_several(table, time):
             series = EACH_COLUMN
-    layout = lay_out(table, target, time, series, summed=timing.agg is not None, member=member)
+    layout = lay_out(table, target, time, series, taken=ignored, summed=timing.agg is not None, member=member)
     table = without_faulty_rows(table, layout)
     frame, notes = _frame(table, layout, timing, member), _notes(table, layout)
     if layout.each_column:
@@ -113,11 +124,16 @@ def _from_one(
     return Found(frame, names, (what, *notes), member=member)
 
 
-def _from_each(tables: Sequence[Table], target: str | None, timing: Timing, member: str | None) -> Found:
+def _from_each(
+    tables: Sequence[Table], target: str | None, timing: Timing, member: str | None, ignored: Sequence[str]
+) -> Found:
     import pandas as pd
 
     member = member and tables[0].require(member)
-    layouts = [lay_out(table, target, summed=timing.agg is not None, member=member) for table in tables]
+    layouts = [
+        lay_out(table, target, taken=ignored, summed=timing.agg is not None, member=member)
+        for table in tables
+    ]
     for table, layout in zip(tables, layouts, strict=True):
         _require_alike(table, layout, tables[0], layouts[0], member)
     first = layouts[0]

@@ -171,6 +171,12 @@ def columns_named(place: str, names: Collection[str], given: str) -> tuple[str, 
     return tuple(dict.fromkeys(_required(place, names, part) for part in parts))
 
 
+def names_among(names: Collection[str], given: Iterable[str]) -> list[str]:
+    """Return the columns that are given, alone or in lists such as `shop,item`; unknown ones as they are."""
+    parts = (part for text in given for part in ([text] if find_name(names, text) else text.split(",")))
+    return [find_name(names, part) or part for part in parts]
+
+
 def free_name(wanted: str, names: Collection[str]) -> str:
     """Return a name for a new column: the one `wanted`, with underscores after it if that is in use."""
     while wanted in names:

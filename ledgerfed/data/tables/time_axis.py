@@ -190,10 +190,17 @@ def _clock(columns: Cells, roles: Mapping[str, Role]) -> tuple[Sequence[str], li
     """Return each row's time of day, and the columns that give it; none if no column does, or several."""
     clocks = [name for name, cells in columns.items() if _is_clock(name, cells)]
     if len(clocks) == 1:
-        return columns[clocks[0]], clocks
+        return [*map(_with_minutes, columns[clocks[0]])], clocks
     names = {role: name for name, role in roles.items() if name in columns}
     clock, used = clock_of({role: columns[name] for role, name in names.items()}) or ((), [])
     return clock, [names[role] for role in used]
+
+
+def _with_minutes(cell: str) -> str:
+    """Return a time of day with the zeros that it lost as a number: 18.3 is 18:30, and 18 is 18:00."""
+    hour, _, minutes = cell.partition(".")
+    is_cut = hour.isdecimal() and len(hour) <= 2 and len(minutes) <= 2 and f"{minutes}0".isdecimal()
+    return f"{hour:0>2}:{minutes:0<2}" if is_cut else cell
 
 
 def _is_clock(name: str, cells: Sequence[str]) -> bool:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from enum import Enum
 from typing import Final
 
-from ledgerfed.data.tables.month_names import unaccented
+from ledgerfed.data.tables.headings import words_of
 
 
 class Role(Enum):
@@ -30,8 +29,6 @@ class Role(Enum):
 
 PARTS: Final = (Role.YEAR, Role.QUARTER, Role.MONTH, Role.WEEK, Role.DAY, Role.HOUR, Role.MINUTE, Role.SECOND)
 _ROLES: Final = {name: role for role in Role for name in role.value.split()}
-_WORD: Final = re.compile(r"[^\W\d_]+")
-_HUMP: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
 _DATES: Final = frozenset({"date", "datum", "fecha", "timestamp", "datetime", "epoch", "unix"})
 """Words that mean a time whatever stands beside them, as in `MESS_DATUM`."""
 _FILLERS: Final = frozenset(
@@ -49,7 +46,7 @@ def role_of(name: str) -> Role | None:
 
     A name such as `sales per day`, `lead time` or `T1` says nothing.
     """
-    words = _WORD.findall(unaccented(_HUMP.sub(" ", name)))
+    words = words_of(name)
     if _DATES & set(words) or words[1:][-1:] == ["at"]:
         return Role.TIME
     roles = [_ROLES.get(word) for word in words if word not in _FILLERS]

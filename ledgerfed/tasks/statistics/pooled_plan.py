@@ -78,6 +78,8 @@ def pooled_plan(table: PooledTable, given: WrittenPlan) -> PooledPlan:
             if name in read
             else _derived(name, expressions[name], codebook, cells)
         )
+        if table.is_file and all(isinstance(one, float) and one.is_integer() for one in column.values):
+            column = replace(column, values=[*map(int, column.values)])
         if name in patients.doubts and not _has(entries.get(name), {"levels"}):
             raise InvalidValueError(patients.doubts[name])
         cells[name] = column.cells

@@ -65,6 +65,11 @@ class PooledTable:
         """The names of the columns."""
         return self._table.columns
 
+    @property
+    def is_file(self) -> bool:
+        """Whether the table was read here, so that whole numbers have become floats."""
+        return self._read is not None
+
     @cached_property
     def members(self) -> nw.Series[Any]:
         """The member of each patient."""

@@ -213,7 +213,8 @@ def test_sites_with_too_few_events_are_refused_with_the_flag_that_lets_the_comma
         "--member-col",
         "SITE",
     )
-    refusal = called(*line).err.splitlines()[-1]
+    refusal, command = called(*line).err.splitlines()
+    assert "--min-events 2" in command
     assert "too few are at 'C', 'D'. Use --privacy secure-sum" in refusal
     assert "--min-events 2 " in refusal
     risks = called(

@@ -24,7 +24,7 @@ from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, note
 from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.one_table import joined_by
-from ledgerfed.tasks.risk.model.other_units import in_wrong_units, is_suspected, levels, questions
+from ledgerfed.tasks.risk.model.other_units import AS_MISSING, in_wrong_units, is_suspected, levels, questions
 from ledgerfed.tasks.risk.model.row_identity import by_content
 from ledgerfed.tasks.risk.model.units import Design, design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_training
@@ -162,7 +162,7 @@ def cohort_of(
     left_out = frozenset(one.variable for one in wrong)
     used = [one for one in asked if one.variable not in left_out and is_suspected(one)]
     notes = [
-        *questions(wrong, origins, "Until then it counts as missing here"),
+        *questions(wrong, origins, AS_MISSING),
         *questions(used, origins, "Until then it is used as it is"),
     ]
     if merged := merged_note(outcomes.cases.units, "patient or machine"):

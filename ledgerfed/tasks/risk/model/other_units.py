@@ -30,6 +30,7 @@ from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, leading, off_by_a_factor, usual
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, standardised
 
+AS_MISSING: Final = "Until then it counts as missing here"
 GROSS: Final = 5.0
 WITNESSES: Final = 2
 CLOSER: Final = 10.0
@@ -131,7 +132,10 @@ def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: 
     """Yield a line for each table that names all its suspects, the remedies, and what happens `meanwhile`."""
     by_table = defaultdict[str, list[Level]](list)
     for one in suspects:
-        by_table[one.variable[0]].append(one)
+        if one.values.any():
+            by_table[one.variable[0]].append(one)
+        else:
+            yield f"{origins[one.variable[0]]}: {_only_zeros(one, is_missing=meanwhile == AS_MISSING)}"
     for name, (first, *others) in by_table.items():
         key = toml_key(first.variable[1])
         line = (
@@ -146,9 +150,22 @@ def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: 
         yield ". ".join(filter(None, (line, meanwhile, more and f"The same holds for {more}")))
 
 
+def _only_zeros(one: Level, *, is_missing: bool) -> str:
+    """Return the line for a variable that no unit explains: some sites write 0 for what they lack."""
+    name = one.variable[1]
+    if not is_missing:
+        return f"all values of {name!r} are 0; if it was not measured, leave its cells empty"
+    return (
+        f"all values of {name!r} are 0; they count as missing. If they are measured, write "
+        f"{toml_key(name)} = {{unit_confirmed = true}} in the column settings"
+    )
+
+
 def _conversion(one: Level) -> str:
     key = toml_key(one.variable[1])
     nearer, factor, offset = one.as_temperature
+    if one.median == 0:
+        return f", if 0 means not measured by {key} = {{missing = [0]}}"
     if nearer > CLOSER / 2:
         return f", if it is a temperature by {key} = {{factor = {factor:.5g}, offset = {offset:.5g}}}"
     if one.factor <= 0:

@@ -21,7 +21,8 @@ import numpy as np
 from ledgerfed.data.modalities.column_settings import ColumnSettings, column_settings, with_settings
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.labels import label, labels, listed
-from ledgerfed.data.modalities.source import Data, Source, plain
+from ledgerfed.data.modalities.named_events import NamedEvents
+from ledgerfed.data.modalities.source import Changed, Data, Source, plain
 from ledgerfed.data.tables.read import settings_beside
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -38,6 +39,7 @@ class OwnSettings:
     """Settings by member and table; the member "" is everybody. `origin` names them in messages.
 
     In a simulation, a row is a member's by its column `member_col`, or by the member that `of_unit` names.
+    Its `events` are read after all settings.
     """
 
     origin: str = ""
@@ -46,6 +48,7 @@ class OwnSettings:
     time_col: str = "ds"
     member_col: str | None = None
     of_unit: Mapping[str, str] = field(default_factory=dict)
+    events: NamedEvents | None = None
 
     @classmethod
     def of(cls, data: RiskData, given: object = None, member_col: str | None = None) -> OwnSettings:
@@ -89,7 +92,8 @@ class OwnSettings:
 
     def applied(self, data: RiskData) -> RiskData:
         """Return the data with each table to be opened by its settings."""
-        outcomes, modalities = self.table(OUTCOMES, data.outcomes), self.each(data.modalities)
+        strict = replace(self, events=self.events and replace(self.events, must_occur=True))
+        outcomes, modalities = strict.table(OUTCOMES, data.outcomes), self.each(data.modalities)
         return replace(data, outcomes=outcomes, modalities=modalities, confirmed=self.confirmed())
 
     def confirmed(self, member: str = _EVERYBODY) -> frozenset[str]:
@@ -121,6 +125,8 @@ class OwnSettings:
                 data = with_settings(
                     data, own[name], f"{self.origin} for {member!r}" if member else self.origin, rows
                 )
+        if self.events is not None and name == OUTCOMES and has_rows(data):
+            return Changed(data, self.events.applied, {})
         return data
 
     def _rows_of(self, member: str, source: Source) -> Flags:

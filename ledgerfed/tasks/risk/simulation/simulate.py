@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from dataclasses import asdict, dataclass
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
@@ -16,6 +16,7 @@ from ledgerfed.audit.results.defences import Defences
 from ledgerfed.audit.results.descent_progress import FitProgress, agreement_of
 from ledgerfed.audit.results.odds_ratios import normal_quantile
 from ledgerfed.data.modalities.labels import counted
+from ledgerfed.data.modalities.named_events import NamedEvents
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.simulation.absences import absences
@@ -60,6 +61,7 @@ from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated,
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables, stamps_of
+from ledgerfed.tasks.risk.simulation.random_members import ASSIGNED, with_random_members
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -93,6 +95,8 @@ def simulate_risk(
     privacy: str | None = None,
     publish_units: bool | None = None,
     columns: Mapping[str, Any] | None = None,
+    n_members: int | None = None,
+    event: str | float | Sequence[str | float] | None = None,
     **chosen: Any,
 ) -> RiskSimulation:
     """Train a risk model among the members that `member_col` names, with the rounds that real nodes run.
@@ -111,6 +115,8 @@ def simulate_risk(
         privacy: "open", the default, or "secure-sum": only the sum of the members' updates is opened.
         publish_units: whether the founder publishes its means and spreads; by default only with open
             updates. Otherwise secure sums start from coarse ranges, and open updates need `units`.
+        n_members: instead of `member_col`, assign the patients or machines to so many members at random.
+        event: the value of the outcome that is the event, such as "dead", or several; all others are none.
         chosen: the task's settings, such as `predictors` and `epsilon` (docs/reference/settings.md).
 
     `risk.model.options.RiskOptions` explains `encoders` and `units`, docs/how-to/risk.md the method. The
@@ -134,13 +140,18 @@ def simulate_risk(
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
     data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)
-    settings = OwnSettings.of(data, columns, member_col)
+    if n_members is not None and member_col != "member":
+        raise InvalidValueError("give member_col (--member-col) or n_members (--members), not both")
+    site_col = member_col if n_members is None else None
+    settings = replace(OwnSettings.of(data, columns, site_col), events=NamedEvents.of(outcome, event))
     settings.require_known(data.modalities)
-    own, roles = chosen_modality(encoders), roles_of(data, outcome, horizon, member_col)
+    own, roles = chosen_modality(encoders), roles_of(data, outcome, horizon, site_col)
     data = joined(settings.applied(data), own, knowing(roles, encoders.get(own or "")))
     stamps = stamps_of(data.modalities)
     with shown.work() as work:
-        found = survey(data, options, work, member_col)
+        found = survey(data, options, work, site_col)
+    if n_members is not None:
+        found, member_col = replace(found, outcomes=with_random_members(found.outcomes, n_members)), ASSIGNED
     members = members_of(found.outcomes, member_col, on_ledger=home is not None)
     sources = sorted(members.values(), key=lambda cases: -cases.sum())
     if hidden is None:

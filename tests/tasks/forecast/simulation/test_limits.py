@@ -56,7 +56,8 @@ def test_more_series_than_can_be_members_are_refused_with_the_ways_to_group_them
         lf.simulate(long(1025), 7)
     wide(1025).to_csv(tmp_path / "wide.csv")
     assert run(["simulate", str(tmp_path / "wide.csv")]) == 2
-    assert capsys.readouterr().err == f"ledgerfed: {found.value}\n"
+    command = f"ledgerfed simulate {tmp_path / 'wide.csv'} --members 20"
+    assert capsys.readouterr().err == f"ledgerfed: {found.value}:\n  {command}\n"
 
 
 @pytest.mark.parametrize(

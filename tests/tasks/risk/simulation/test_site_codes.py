@@ -53,7 +53,8 @@ def test_the_sites_settings_give_the_model_of_the_same_codes(clean):
 @pytest.mark.parametrize(("event", "none"), [("Dead", "Alive"), (2, 1), (1, 2)])
 def test_an_outcome_in_other_words_is_refused_until_the_settings_name_the_event(clean, event, none, tmp_path):
     TRIAL.assign(y=np.where(TRIAL.y, event, none)).to_csv(file := tmp_path / "trial.csv", index=False)
-    with pytest.raises(lf.InvalidValueError, match=r"column settings: y = \{values = \{EVENT = 1, NONE = 0"):
+    remedy = r"trial\.columns\.toml, with the line outcomes\.y = \{values = \{EVENT = 1, NONE = 0"
+    with pytest.raises(lf.InvalidValueError, match=remedy):
         fitted(file)
     (tmp_path / "trial.columns.toml").write_text(f"outcomes.y.values = {{{event} = 1, {none} = 0}}")
     assert fitted(file).model_hash == clean.model_hash

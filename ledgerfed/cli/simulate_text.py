@@ -1,0 +1,65 @@
+"""What `ledgerfed simulate` prints for any task: the verdict, then a few rows, then each note once.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from ledgerfed.data.gain import Gain
+
+FEW_ROWS: Final = 15
+FEW_MEMBERS: Final = 8
+UNKNOWN: Final = "Whether joining pays cannot be told"
+_ANSWERS: Final = {1: "Joining pays", 0: "It is not clear whether joining pays", -1: "Joining does not pay"}
+
+
+def verdict(gain: Gain, measure: str, members: int, least: float = 0.0) -> list[str]:
+    """Return whether joining pays, and the evidence; fewer per cent than `least` make no difference."""
+    if (ends := gain.ratios()) is None:
+        return [f"{UNKNOWN}: too little was held out for a confidence interval."]
+    high, low = (100 * (1 - ratio) for ratio in ends)
+    if max(-low, high) < least or (gain.shown() and abs(gain.percent) < least):
+        answer = "Joining makes practically no difference"
+    else:
+        answer = _ANSWERS[gain.shown()]
+    return [
+        f"{answer}: {measure} is {gain.size()} than with local models.",
+        f"That is the mean of {members} members; the gain's 95 % confidence interval is {low:z.1f} to "
+        f"{high:z.1f} %.",
+    ]
+
+
+def report(
+    first: Sequence[str], *tables: Sequence[str], notes: Iterable[str], last: Iterable[str]
+) -> list[str]:
+    """Return the parts that have lines, with an empty line between them."""
+    noted = [f"note: {note}" for note in dict.fromkeys(notes) if note not in first]
+    return [line for part in (first, *tables, [*noted, *last]) if part for line in ("", *part)][1:]
+
+
+def first_steps(columns: Mapping[str, Sequence[Any]], most: int) -> dict[str, list[Any]]:
+    """Return at most so many rows: equally many of each of the first series, which the first column names."""
+    names = next(iter(columns.values()))
+    series = [[*rows] for _, rows in groupby(range(len(names)), names.__getitem__)][:most]
+    kept = [row for rows in series for row in rows[: most // len(series)]]
+    return {name: [values[row] for row in kept] for name, values in columns.items()}
+
+
+def with_gains(columns: Mapping[str, list[Any]], decimal: str = ".") -> dict[str, list[Any]]:
+    """Return a table with its gain and the gain's interval as text in per cent, if it has them."""
+    shown = dict(columns)
+    if "gain" in shown:  # there is none without a federation
+        shown["gain"] = ["-" if gain is None else f"{gain:z.1f} %" for gain in shown["gain"]]
+        ends = zip(shown.pop("gain-lo-95"), shown.pop("gain-hi-95"), strict=True)
+        shown["95 % interval"] = [
+            "-" if low is None else f"{low:z.1f} to {high:z.1f} %" for low, high in ends
+        ]
+        shown |= {
+            name: [one.replace(".", decimal) for one in shown[name]] for name in ("gain", "95 % interval")
+        }
+    return shown

@@ -1,0 +1,93 @@
+"""Guesses how a table could be read as series, where `tables.schema` finds that ambiguous.
+
+Rules:
+- the times are those that are found, else a column of dates or under a heading of times. Rows without any
+  are counted if most columns resemble their previous row, as measurements in order do;
+- the target is a column with a heading such as `sales`, else the first with many different values;
+- rows are taken as they are before they are aggregated, and to short periods before long ones. Amounts are
+  summed, and all else is averaged.
+
+These are proposals for the user to confirm. Nothing here changes a table.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.headings import ROWS, has_word, is_called
+from ledgerfed.data.tables.schema import measures
+from ledgerfed.data.tables.series_keys import groups_of
+from ledgerfed.data.tables.spellings import Spelling
+from ledgerfed.data.tables.table import Kind, Table
+from ledgerfed.data.tables.time_names import Role, role_of
+
+_AMOUNTS: Final = r"sales|revenue|total|amount|quantity|qty|count|cnt|cases|deaths|visits|orders|umsatz|menge"
+_TARGETS: Final = rf"y|target|value|demand|load|consumption|close|{_AMOUNTS}"
+_OWNERS: Final = (
+    r"id|site|store|shop|branch|station|hospital|plant|machine|device|unit|sensor|firm|city|state|country|"
+    r"region|subject|patient"
+)
+_CODES: Final = r"id|code|no|nr|zip|fips|lat|latitude|lon|long|longitude"
+_MOST_TIMES: Final = 3
+_MANY_VALUES: Final = 10
+_IN_ORDER: Final = 0.3
+"""The correlation of neighbouring rows from which they are taken for a series."""
+
+
+def likely_times(table: Table) -> list[str]:
+    """Return the columns that could give the times of a table as it stands, and ROWS if its order could."""
+    named = [name for name in table.columns if role_of(name) not in (None, Role.COUNTER)]
+    dates = table.of(Kind.TIME)
+    return [*dict.fromkeys([*dates, *named])][:_MOST_TIMES] + [ROWS] * (not dates and is_in_order(table))
+
+
+def is_in_order(table: Table) -> bool:
+    """Return whether most columns of numbers resemble their previous row."""
+    numbers = [table.columns[name].values for name in likely_targets(table, ())]
+    return 2 * sum(map(_follows_itself, numbers)) > len(numbers)
+
+
+def likely_targets(table: Table, taken: Collection[str]) -> list[str]:
+    """Return the columns that could be forecast, the likeliest first."""
+
+    def doubts(name: str) -> tuple[bool, ...]:
+        column = table.columns[name]
+        known = column.values[~np.isnan(column.values)]
+        return (
+            has_word(name, _CODES) or is_called(name, _OWNERS) or role_of(name) is not None,
+            column.doubt is not None or 2 * len(known) < len(table),
+            len(np.unique(known)) <= _MANY_VALUES,
+            not has_word(name, _TARGETS),
+        )
+
+    free = [name for name, column in table.columns.items() if name not in taken and not column.empty]
+    return sorted(measures(table, free), key=doubts)
+
+
+def likely_groups(table: Table, taken: Collection[str]) -> list[str]:
+    """Return the columns that could name the series of rows that are aggregated, the likeliest first."""
+    groups = groups_of(table, [name for name in table.columns if name not in taken and not role_of(name)])
+    owners = [name for name in groups if has_word(name, _OWNERS)]
+    return owners or [name for name in groups if table.columns[name].kind is Kind.TEXT]
+
+
+def likely_periods(table: Table, time: str, target: str) -> Iterator[dict[str, str]]:
+    """Yield the values of `agg` and `freq` that could make a table's rows regular."""
+    agg = "sum" if has_word(target, _AMOUNTS) else "mean"
+    yield {"agg": agg}
+    if table.columns[time].spelling is Spelling.DATE:
+        yield from ({"agg": agg, "freq": freq} for freq in ("D", "MS"))
+
+
+def _follows_itself(values: Floats) -> bool:
+    known = values[np.isfinite(values)]
+    if len(known) <= _MANY_VALUES:
+        return False
+    centred = known - known.mean()
+    return bool(centred[1:] @ centred[:-1] > _IN_ORDER * (centred @ centred))

@@ -1,0 +1,227 @@
+"""A first table runs at once, or with the command that ends its refusal. The tables are generated."""
+
+import re
+import shlex
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+from support.harness.node_processes import called
+
+import ledgerfed as lf
+from ledgerfed.cli.output import aligned
+from ledgerfed.cli.simulate_line import Line
+from ledgerfed.cli.simulate_text import verdict
+from ledgerfed.data.gain import Gain
+from ledgerfed.data.modalities.likely_roles import LikelyRoles
+from ledgerfed.data.modalities.outcomes import read_outcomes
+from ledgerfed.data.modalities.source import Source
+from ledgerfed.data.tables.simulation_files import read_files
+from ledgerfed.data.tables.timing import Timing
+from ledgerfed.tasks.risk.simulation.random_members import with_random_members
+
+README = Path(__file__).parents[2] / "README.md"
+RNG, N = np.random.default_rng(0), 160
+BASE = pd.DataFrame({"age": RNG.normal(60, 10, N).round(), "cholesterol": RNG.normal(245, 45, N).round()})
+Y = (RNG.random(N) < 1 / (1 + np.exp((63 - BASE["age"]) / 8))).astype(int)
+SITES, ROW = np.tile([*"ABCD"], N // 4), np.arange(N)
+GRADES = BASE.assign(site=SITES, outcome=Y * RNG.integers(1, 5, N))
+DAYS = pd.date_range("2024-01-01", periods=40)
+WALKS = pd.DataFrame(100 + RNG.normal(size=(40, 4)).cumsum(0).round(2), columns=[*"abcd"])
+SALES = pd.DataFrame(
+    {
+        "Branch": RNG.choice([*"AB"], 400),
+        "Total": RNG.gamma(3, 90, 400).round(2),
+        "Date": RNG.choice(DAYS.strftime("%m/%d/%Y"), 400),
+        "Time": (RNG.integers(10, 21, 400) + RNG.integers(0, 60, 400) / 100).round(2),
+    }
+)
+RISK = "--task risk --target"
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def simulated(table, flags=""):
+    table.to_csv("t.csv", index=False)
+    return called("simulate", "t.csv", *shlex.split(flags))
+
+
+def test_patients_are_refused_with_the_task_the_outcome_and_members():
+    refused = simulated(BASE.assign(died=Y), "--predictors age")
+    assert refused.err.endswith(f":\n  ledgerfed simulate t.csv {RISK} died --predictors age --members 4\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("table", "given", "proposed"),
+    [
+        (BASE.assign(id=ROW, stroke=Y), "", f"{RISK} stroke --members 4"),
+        (BASE.assign(rownames=ROW + 1, died=Y), "", f"{RISK} died --members 4"),
+        (BASE.assign(died=Y), "--task risk -o r.csv", f"{RISK} died --members 4 --output r.csv"),
+        (BASE.assign(outcome=Y, site=SITES), "", f"{RISK} outcome --member-col site"),
+        (GRADES, "--task risk", f"{RISK} outcome --event 1,2,3,4 --member-col site"),
+        (
+            BASE.assign(**{"state $(now)": Y.map({0: "alive", 1: "dead"})}),
+            "--members 2",
+            f"{RISK} 'state $(now)' --event dead --members 2",
+        ),
+        (
+            BASE.assign(time=RNG.permutation(N) * 3 + 1, status=Y + 1),
+            "",
+            f"{RISK} status --event 2 --time time --horizon 240 --members 4",
+        ),
+        (
+            BASE.assign(machine=ROW // 4, cycle=ROW % 4, failure=Y),
+            "",
+            f"{RISK} failure --time cycle --series machine --members 4",
+        ),
+        (BASE.assign(id=ROW % 150, died=Y), "", f"{RISK} died --series rows --members 4"),
+        (WALKS, "", "--time rows"),
+        (WALKS.assign(date=DAYS, sky="clear"), "", "--target a"),
+        (SALES, "--time Date --freq D", "--target Total --time Date --series Branch --freq D --agg sum"),
+    ],
+)
+def test_one_refusal_ends_in_a_command_that_runs(table, given, proposed):
+    refused = simulated(table, given)
+    _, command = refused.err.splitlines()
+    assert (refused.code, refused.out, command) == (2, "", f"  ledgerfed simulate t.csv {proposed}")
+    ran = called(*shlex.split(command)[1:])
+    assert (ran.code, ran.err) == (0, "")
+    assert "joining" in ran.out.splitlines()[0].lower()
+    assert ("members at random" in ran.out) == ("--members" in proposed)
+
+
+def test_a_command_is_quoted_for_a_shell_and_keeps_every_option():
+    line = Line([Path("-a  b.csv")], {"target": "it's", "nonlinear": False, "level": [80, 95], "time": None})
+    words = ["./-a  b.csv", "--target", "it's", "--no-nonlinear", "--level", "80", "--level", "95"]
+    assert shlex.split(str(line))[2:] == words
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.parametrize(
+    ("flags", "said"),
+    [
+        ("--event dead --members 2", "'died' is never 'dead'; name the event among '0', '1'"),
+        ("--members 1", "is from 2 to 160, got 1"),
+        ("--members 2 --member-col site", "not both"),
+    ],
+)
+def test_what_the_user_gave_is_not_replaced(flags, said):
+    (line,) = simulated(BASE.assign(died=Y, site=SITES), f"{RISK} died {flags}").err.splitlines()
+    assert said in line
+
+
+@pytest.mark.slow
+def test_outcome_and_site_are_found_and_a_site_of_zeros_is_named_once():
+    table = BASE.assign(outcome=Y, site=SITES, cholesterol=BASE["cholesterol"] * (SITES != "D"))
+    ended = simulated(table, "--task risk")
+    assert (ended.code, ended.err) == (0, "")
+    assert "'outcome' is taken for the outcome" in ended.out
+    assert "each 'site' is a member" in ended.out
+    assert ended.out.count("all values of 'cholesterol' are 0; they count as missing") == 1
+    assert "temperature" not in ended.out
+
+
+@pytest.mark.slow
+def test_the_named_file_with_the_named_line_reads_grades_as_the_flag_does():
+    said = simulated(GRADES, "--task risk").err
+    by_flag = simulated(GRADES, "--task risk --event 1,2,3,4 --json").document
+    file, text = re.search(r"in (\S+), with the line (.*\}\})", said).groups()
+    Path(file).write_text(text)
+    assert file == "t.columns.toml"
+    assert simulated(GRADES, "--task risk --json").document["compare"] == by_flag["compare"]
+
+
+def test_random_members_keep_a_patient_together_and_share_the_events():
+    visits = pd.DataFrame({"unique_id": ROW // 2, "ds": ROW % 2, "y": (ROW < 24).astype(int)})
+    visits["member"] = with_random_members(read_outcomes(visits), 4).members
+    assert visits.groupby("unique_id")["member"].nunique().eq(1).all()
+    assert visits.groupby("member")["y"].agg(["sum", "size"]).to_numpy().tolist() == [[6, 40]] * 4
+
+
+@pytest.mark.parametrize(
+    ("name", "values", "events"),
+    [
+        ("class", ["no-recurrence-events", "recurrence-events"], ["recurrence-events"]),
+        ("status", ["alive", "dead", "transplant", "NA"], ["dead"]),
+        ("censored", ["no", "yes"], ["no"]),
+        ("DEATH_EVENT", [0, 1], []),
+    ],
+)
+def test_the_outcome_and_its_event_are_told_from_their_words(name, values, events):
+    others = {"sex": ROW % 2, "heart_failure": ROW % 2, "tumour site": SITES}
+    likely = LikelyRoles(Source("t", BASE.assign(**{name: np.resize(values, N)}, **others)))
+    assert (next(iter(likely.outcomes)), likely.sites) == (name, [])
+    assert likely.events(name, survival=True) == events
+
+
+def test_an_event_goes_before_its_censoring_and_abbreviated_times_are_known():
+    likely = LikelyRoles(Source("t", BASE.assign(RFS=ROW, Recurrence=Y, Censor=1 - Y)))
+    assert ([*likely.outcomes], likely.survival_times) == (["Recurrence", "Censor"], ["RFS"])
+
+
+@pytest.mark.parametrize("options", [{}, {"time": "Date"}, {"ignore": ["time"]}])
+def test_a_time_of_day_that_was_saved_as_a_number_loses_no_sale(options):
+    SALES.to_csv("t.csv", index=False)
+    frame = read_files([Path("t.csv")], "Total", timing=Timing("D", "sum"), **options).frame
+    assert [*frame["Date"].dt.strftime("%m/%d/%Y")] == [*SALES["Date"]]
+    clock = frame["Date"].dt.hour + frame["Date"].dt.minute / 100
+    np.testing.assert_allclose(clock, SALES["Time"] * ("ignore" not in options))
+
+
+def test_each_series_has_the_digits_that_its_interval_needs():
+    lines = aligned(
+        {
+            "series": ["co2", "temperature", "pressure"],
+            "forecast": [1124.2, 24.421, 1013.251],
+            "80 % from": [1101.0, 24.392, 1013.212],
+            "80 % to": [1147.0, 24.451, 1013.293],
+        }
+    )
+    shown = [" ".join(line.split()[1:]) for line in lines[1:]]
+    assert shown == ["1124 1101 1147", "24.42 24.39 24.45", "1013.25 1013.21 1013.29"]
+
+
+@pytest.mark.parametrize(
+    ("gain", "answer"),
+    [
+        (Gain(-0.1, 0.01, 30), "Joining pays: it is 10 % smaller"),
+        (Gain(0.1, 0.01, 30), "Joining does not pay: it is 11 % larger"),
+        (Gain(-0.1, 0.1, 30), "It is not clear"),
+        (Gain(-0.01, 0.001, 30), "Joining makes practically no difference"),
+        (Gain(-0.5), "Whether joining pays cannot be told"),
+    ],
+)
+def test_the_verdict_claims_only_what_its_interval_shows(gain, answer):
+    assert verdict(gain, "it", 4, least=2)[0].startswith(answer)
+
+
+@pytest.mark.slow
+def test_the_verdict_is_followed_by_at_most_15_rows_and_then_the_notes():
+    table = WALKS.assign(date=DAYS)
+    first, *tables, notes = simulated(table, "--family ar").out.split("\n\n")
+    assert "joining" in first.lower()
+    assert 4 <= len(re.findall(r"(?m)^[abcd]  ", "\n".join(tables))) <= 15
+    assert all(line.startswith("note: ") and notes.count(line) == 1 for line in notes.splitlines())
+    assert len(re.findall(r"(?m)^[abcd] +2024", simulated(table, "--family ar --details").out)) == 28
+
+
+@pytest.mark.slow
+def test_the_readme_shows_risk_and_auroc_in_80_columns():
+    fed = lf.simulate_risk(*lf.load_liver(), member_col="clinic")
+    for method, column in (("predict", "risk"), ("compare", "auroc")):
+        shown = eval(re.search(rf"(?m)^fed\.{method}\(.*", README.read_text())[0], {"fed": fed})
+        heading = shown.to_string().splitlines()[0]
+        assert column in heading.split()
+        assert len(heading) <= 80
+
+
+def test_table_1_from_a_path_has_the_levels_of_that_from_a_frame():
+    table = BASE.assign(died=Y, site=SITES)
+    table.to_csv("t.csv", index=False)
+    for data in ("t.csv", table):
+        assert "died = 0, n" in str(lf.simulate_statistics(data, member_col="site").describe(["died"]))
