@@ -31,6 +31,7 @@ from ledgerfed.cli.evaluation.demo import (
     next_rows,
 )
 from ledgerfed.cli.output import aligned, say
+from ledgerfed.data.series import Panel
 from ledgerfed.display.numbers import readable
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
@@ -139,13 +140,11 @@ class ForecastDemo:
 
     def _forecast(self, federation: SimulatedFederation) -> dict[str, Any]:
         """Measure and forecast with the last model, and leave that for the dashboard and for commands."""
-        from ledgerfed.tasks.forecast.simulation.plots import draw  # slow to import: the story begins first
-
         scenario, members, picture = self.scenario, self.members, self.directory / PICTURE
         model, panels = federation.agents[0].base_model(), [member.panel for member in members]
         errors = errors_of_nodes(members, model, scenario, [first_fit(one)[1] for one in federation.agents])
         forecasts = next_rows(panels, model, scenario.basis, {one.panel.name: one.family for one in members})
-        draw(panels, forecasts).savefig(picture, dpi=110)
+        _plot(panels, forecasts, picture)
         for last in federation.agents[0].manifests()[-1:]:
             record_forecasts(self.directory, members[0], scenario.basis, last)
         write_showcase(self.directory, showcase(scenario, members, forecasts))
@@ -187,6 +186,15 @@ def _configuration(directory: Path, url: str, names: Sequence[str]) -> Federatio
         members = tuple(replace(peer, name=name) for peer, name in zip(file.members, names, strict=True))
         write_federation_file(directory / FOUNDED, replace(file, members=members))
     return file.config
+
+
+def _plot(panels: Sequence[Panel], forecasts: Sequence[Forecast], picture: Path) -> None:
+    from ledgerfed.tasks.forecast.simulation.plots import draw  # slow to import: the story begins first
+
+    figure = draw(panels, forecasts)
+    figure.set_layout_engine(None)  # there are always eight charts, and finding margins draws them twice more
+    figure.subplots_adjust(left=0.04, right=0.98, bottom=0.05, top=0.93, wspace=0.1, hspace=0.4)
+    figure.savefig(picture, dpi=110)
 
 
 def _gas(deployment: int, rounds: Mapping[int, Mapping[str, int]]) -> Iterator[str]:

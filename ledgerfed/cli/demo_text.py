@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 STEPS: Final = ("commit", "open", "score", "reveal", "certify")
 """What every node does in a round."""
 OPEN_UPDATES: Final = (
-    "Rows stay with their member. Its updates, which members and auditors read, reveal their statistics."
+    "Members keep their rows. Updates are open to members and auditors, and reveal statistics of the rows."
 )
 SECURE_AGGREGATION: Final = (
     "A clinic's sums are hidden unless two others collude. Totals are exact, without differential privacy."
@@ -24,7 +24,7 @@ SECURE_AGGREGATION: Final = (
 
 
 def short(digest: bytes) -> str:
-    """Return the beginning of a hash, which the dashboard's search finds."""
+    """Return the beginning of a hash as pages show it."""
     return f"0x{digest[:4].hex()}…"
 
 

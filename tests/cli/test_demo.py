@@ -204,6 +204,9 @@ def test_wards_and_dryers_walk_the_whole_ledgered_round(scenario: str, tmp_path:
             assert refused["reason"].startswith(gates)
     assert document["errors"]["together"] < 1.02 * document["errors"]["alone"]  # long series gain nothing
     assert called("audit", "verify", document["bundle"]).code == 0
+    own = called("forecast", "--dir", str(tmp_path / "w"), "--json").document["forecast"]
+    near = 0.01 if scenario == "health" else 1e-4  # a table cannot say that its readings expire after a day
+    assert own["ledgerfed"] == pytest.approx(document["forecasts"][own["unique_id"][0]], rel=near)
 
 
 def killed(command: tuple[str, ...], at: str) -> None:
@@ -216,10 +219,10 @@ def killed(command: tuple[str, ...], at: str) -> None:
 
 
 class CtrlC(io.StringIO):
-    """A terminal whose user presses Ctrl-C at the first line that tells of a round."""
+    """A terminal whose user presses Ctrl-C at the first line that tells of the second round."""
 
     def write(self, text: str) -> int:
-        if "round" not in self.getvalue() and "round" in text:
+        if "Round 2" not in self.getvalue() and "Round 2" in text:
             super().write(text)
             signal.raise_signal(signal.SIGINT)
         return super().write(text)
@@ -232,7 +235,7 @@ def test_a_run_that_was_killed_and_interrupted_ends_in_the_same_models(
 ) -> None:
     # killed in the second round, interrupted when that has ended, and then the third
     command = ("demo", "--seed", "3", "--rounds", "3", "--dir", str(tmp_path / "w"), "--json")
-    killed(command, "round 1:")
+    killed(command, "Round 1:")
     with redirect_stderr(CtrlC()) as terminal:
         assert run(command) == 130
     assert "Traceback" not in terminal.getvalue()

@@ -42,15 +42,15 @@ def test_joining_comes_near_pooling_and_pays_without_labs_too(demonstration: Dem
 @pytest.mark.slow
 def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demonstration) -> None:
     directory, risk = demonstration[0], demonstration[1]["risk"]
-    before = Path(risk["bundle"]).read_bytes()
-    ended = called(*RISK, str(directory))
+    before, written = Path(risk["bundle"]).read_bytes(), Path(risk["bundle"]).stat().st_mtime_ns
+    ended = called(*RISK, str(directory), "--details")
     assert ended.code == 0, ended.err
     assert Path(risk["bundle"]).read_bytes() == before
-    assert "round 1" not in ended.err
+    assert Path(risk["bundle"]).stat().st_mtime_ns == written
     for said in (
         "clinic-6 was rejected in rounds 1, 2",
-        f"the fit converged in {len(risk['rounds'])} rounds",
-        f"{len(risk['gain'])} of 5 clinics gain",
+        f"VERIFIED: {len(risk['rounds'])} rounds",
+        f"{len(risk['gain'])} of 5 honest clinics gain",
         f"{risk['risks']['risk'][0]:.1%}",
         risk["risks"]["reasons"][0],
         "no certified medical device",
@@ -86,6 +86,14 @@ def test_starting_over_spares_a_file_that_was_put_into_the_risk_workspace(
     assert not copy.exists()
 
 
+@pytest.mark.parametrize("name", ["forecasts/mine.csv", "member-tables/labs.csv.old"])
+def test_a_file_beside_those_of_the_first_member_is_spared(name: str, tmp_path: Path) -> None:
+    (tmp_path / name).parent.mkdir()
+    (tmp_path / name).write_text("mine")
+    with pytest.raises(ConfigurationError, match=Path(name).name):
+        discard(tmp_path)
+
+
 def test_a_file_in_the_place_of_the_risk_workspace_is_spared(tmp_path: Path) -> None:
     (tmp_path / "risk").write_text("mine")
     with pytest.raises(ConfigurationError, match="something else too: risk"):
@@ -93,7 +101,12 @@ def test_a_file_in_the_place_of_the_risk_workspace_is_spared(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize(
-    ("options", "said"), [(("--task", "both"), "'both'"), (("--task", "risk", "--rounds", "2"), "--rounds")]
+    ("options", "said"),
+    [
+        (("--task", "both"), "'both'"),
+        (("--task", "risk", "--rounds", "2"), "--rounds"),
+        (("--port", "0"), "--serve"),
+    ],
 )
 def test_options_that_do_not_go_together_are_named_before_any_work(
     options: tuple[str, ...], said: str, tmp_path: Path

@@ -92,7 +92,8 @@ def rendered(
     }
     if is_study(directory):  # this site's name for it may have a suffix
         around |= {"federation": study_name(directory), "study_option": f" --study {study_name(directory)}"}
-    if frame["contract"] and template != "problem.html":  # which tells of a damaged showcase
+    # The one tells of a damaged showcase, and the other may be about another of the demo's federations.
+    if frame["contract"] and template not in ("problem.html", "study.html"):
         around |= showcase_of(directory, with_forecasts=template == "overview.html")
     body = _templates().get_template(template).render({**frame, **around, **context}).encode()
     return _small(request, body, "text/html")
