@@ -137,8 +137,8 @@ def _of_result(report: AuditReport, name: Names) -> Iterator[str]:
 
 def _course(report: AuditReport, name: Names) -> Iterator[str]:
     if late := not_arrived(report):
-        updates = counted(sum(map(len, late.values())), "committed update")
-        yield f"{updates} of {_named(late, name)} did not arrive; that is no sign of cheating (section 3)."
+        updates, who = counted(sum(map(len, late.values())), "committed update"), counted(len(late), "member")
+        yield f"The committee did not get {updates} of {who}; that is no evidence of cheating (section 3)."
     silent = [member.index for member in report.members if not member.took_part + member.refused]
     if silent and _certified(report):
         yield f"No certified round has an update of {_named(silent, name)} (section 2)."
@@ -146,6 +146,9 @@ def _course(report: AuditReport, name: Names) -> Iterator[str]:
         yield f"{_rounds(aborted).capitalize()} ended without a result (section 2)."
     if unusual := [one.number for one in report.rounds if one.findings]:
         yield f"Members reported changed data, or the model was damped, in {_rounds(unusual)} (section 2)."
+    acts = report.charter.acts if report.charter else ()
+    if leavers := {act.member for act in acts if act.did == "left"}:
+        yield f"{_named(leavers, name)} left the study; see “Governance”."
     if changes := len(report.epochs) - 1:
         yield f"Members or rules changed {'once' if changes == 1 else f'{changes} times'}; see “Governance”."
 

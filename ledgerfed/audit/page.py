@@ -47,12 +47,12 @@ from ledgerfed.audit.updates import ON_HIDDEN
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.replay.words import namer
+from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import CONSORTIUM
 
-_FOLDED: Final = re.compile(r"<details>.*?</details>", re.DOTALL)
-"""What the dashboard folds away of a risk model; a report has it in an appendix."""
+_FOLDED: Final = re.compile(r"<details>(.*?)</details>", re.DOTALL)
+"""What the dashboard folds away of a result; a report has it in an appendix."""
 _SOURCE: Final = re.compile(r"(?: of|,) (\w+\.vy) (0x[0-9a-f]{64})")
 """A file in `audit.contract.contract_source`; a report has these in a table of their own."""
 
@@ -74,13 +74,14 @@ def report_page(report: AuditReport, names: Sequence[str] = (), written: Authors
     for one in report.network.stale if report.network else ():
         stale.setdefault((one.node, one.staleness, one.discount), []).append(one.round)
     last = [said.statement for said in report.statements if said.is_last]
-    figures = risk_sections(report.risk, name, is_wide=True) if report.risk else ""
+    result = _result(report, name)
+    folded = [*map(Markup, _FOLDED.findall(result))]
     page = templates().get_template("report.html")
     return page.render(
         report=report,
         written=written,
         target=target if isinstance(target, dict) else {},
-        parts=_parts(report),
+        parts=_parts(report, has_details=bool(folded)),
         headline=headline(report),
         findings=findings(report, name),
         unseen=main_limits(report),
@@ -96,13 +97,11 @@ def report_page(report: AuditReport, names: Sequence[str] = (), written: Authors
         questions=questions(config),
         predicted=predicted,
         no_device=NO_DEVICE,
-        figures=Markup(_FOLDED.sub("", figures)),
-        folded=[*map(Markup, _FOLDED.findall(figures))],
+        result=Markup(_FOLDED.sub("", result)),
+        folded=folded,
         checks=[(step, _SOURCE.sub("", step.found)) for step in report.steps],
         sources=[source for step in report.steps for source in _SOURCE.findall(step.found)],
         sums=report.privacy and sum_sections(report.privacy, name),
-        study=report.study and result_sections(report.study.in_report.results(name)),
-        trained=report.network and network_sections(report.network.design, report.network.traffic),
         lighter=lighter_updates(report.manifests, name, ON_NODES),
         stale=sorted(stale.items()),
         limits=network_limits,
@@ -119,7 +118,18 @@ def report_page(report: AuditReport, names: Sequence[str] = (), written: Authors
     )
 
 
-def _parts(report: AuditReport) -> dict[str, str]:
+def _result(report: AuditReport, name: Names) -> Markup:
+    """Return the sections on a task's result that the dashboard has too; none if the audit failed."""
+    if not report.passed:
+        return Markup()
+    if report.study is not None:
+        return result_sections(report.study.in_report.results(name))
+    if report.network is not None:
+        return network_sections(report.network.design, report.network.traffic)
+    return Markup() if report.risk is None else risk_sections(report.risk, name, is_wide=True)
+
+
+def _parts(report: AuditReport, *, has_details: bool) -> dict[str, str]:
     """Return the numbered headings by their templates; `audit.findings` cites the first four by number."""
     has_rounds = report.config is not None and report.config.task_name != CONSORTIUM
     body = (
@@ -133,7 +143,7 @@ def _parts(report: AuditReport) -> dict[str, str]:
     appendices = (
         ("checks", "Checks", True),
         ("updates", "Table of updates", report.passed and report.updates),
-        ("model", "Details of the model", report.passed and report.risk),
+        ("details", "Details of the result", has_details),
         ("hashes", "Hashes", report.federation),
         ("settings", "Approved settings", report.passed and report.charter),
         ("terms", "Terms", report.passed),

@@ -65,9 +65,10 @@ def _flowing(parent: Element, letters: Lettering) -> Iterator[Any]:
                 text.leads = "leads" in kinds
                 yield text
             case "li":
-                yield paragraph(
-                    element, letters, "li", f"{number}." if parent.tag == "ol" else "•", leftIndent=15
-                )
+                bullet = f"{number}." if parent.tag == "ol" else "•"
+                item = paragraph(element, letters, "li", bullet, leftIndent=15)
+                item.leads = number == 1 and len(parent) > 1
+                yield item
             case "dl":
                 yield facts_of(element, letters)
             case "pre":

@@ -90,7 +90,7 @@ def _margins(canvas: Any, head: Element, letters: Lettering) -> None:
 
 def _define_numbers(canvas: Any, parts: dict[str, int]) -> None:
     count = canvas.getPageNumber()
-    forms = [(f"page-{n}", _LEFT + WIDTH, 34, 6.5, f"Page {n} of {count}") for n in range(1, count + 1)]
+    forms = [(f"page-{n}", _LEFT + WIDTH, 34.0, 6.5, f"Page {n} of {count}") for n in range(1, count + 1)]
     forms += [(f"part-{key}", _NUMBER, 2.5, 7.5, str(number)) for key, number in parts.items()]
     for name, right, height, size, text in forms:
         canvas.beginForm(name)

@@ -51,6 +51,7 @@ def grid_of(table: Element, letters: Lettering) -> Any:
     """Return the grid of verdicts, which has a name and then a mark for each round in a row."""
     rows = [[paragraph(row[0], letters, _kind(row[0])), *map(text_of, row[1:])] for row in table]
     look: list[Any] = [("ALIGN", (1, 0), (-1, -1), "CENTER"), ("GRID", (1, 1), (-1, -1), 1, "#ffffff")]
+    look.append(("VALIGN", (0, 0), (-1, -1), "MIDDLE"))
     for y, row in enumerate(table):
         for x, cell in enumerate(row):
             if mark := _MARKS.get(cell.get("class", "")):

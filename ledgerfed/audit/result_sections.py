@@ -18,7 +18,7 @@ from ledgerfed.audit.study import SIZES
 def result_sections(results: Results, csv_link: Callable[[str], str] | None = None) -> Markup:
     """Return the sections as well-formed XML, in which all text is escaped.
 
-    Only the dashboard has a `csv_link`, from a table's stem to its address. It folds long tables away.
+    Only the dashboard has a `csv_link`, from a table's stem to its address. Long tables are folded away.
     """
     page = templates().get_template("results.html")
     return Markup(

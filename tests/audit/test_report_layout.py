@@ -146,6 +146,14 @@ def after_two_rounds(walk):
     return walk.history()
 
 
+@pytest.mark.slow
+def test_a_long_roster_is_named_once_and_then_by_its_changes(verify):
+    report = verify(after_two_rounds(SumWalk()))
+    sums = [replace(one, roster=tuple(range(at, at + 100))) for at, one in enumerate(report.privacy.sums)]
+    page = report_page(replace(report, privacy=replace(report.privacy, sums=tuple(sums))), NAMES)
+    assert "<td>100: as before; without north; with member 100</td>" in page
+
+
 HISTORIES = {
     "risk": lambda: after_two_rounds(RiskWalk()),
     "secure risk": lambda: after_two_rounds(SumWalk()),
