@@ -180,7 +180,7 @@ def _of_forecast(line: Line, time: str) -> str:
     parts = (
         f"forecasts the {line['agg']} of {what}" if line["agg"] else f"forecasts {what}",
         "in the order of the rows" if time == ROWS else f"by {time!r}",
-        line["series"] not in (None, EACH_COLUMN) and f"for each {line['series']!r}",
+        "" if line["series"] in (None, EACH_COLUMN) else f"for each {line['series']!r}",
         line["members"] and f"in {line['members']} members",
     )
     return " ".join(filter(None, parts))

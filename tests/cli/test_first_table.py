@@ -211,6 +211,7 @@ def test_the_verdict_is_followed_by_at_most_15_rows_and_then_the_notes():
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::UserWarning")
 def test_the_readme_shows_risk_and_auroc_in_80_columns():
     fed = lf.simulate_risk(*lf.load_liver(), member_col="clinic")
     for method, column in (("predict", "risk"), ("compare", "auroc")):
