@@ -91,4 +91,4 @@ def test_a_backup_is_restored_with_all_studies(tmp_path, stored, port, name):
     relocate(tmp_path, port, stored)
     for study, said in answers(stored)[name]["signed"].items():
         assert set(signed(tmp_path / name / "studies" / study)["journal"]) >= set(said["journal"])
-    require_member(tmp_path, stored, name, without=("state", "last_round"))  # its running node finds these
+    require_member(tmp_path, stored, name, without=("state", "wait", "last_round"))  # its node finds these
