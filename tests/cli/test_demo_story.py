@@ -16,6 +16,7 @@ from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running, called
 from support.harness.waiting import PATIENCE
 
+from chain_devnet import DevnetServer
 from ledgerfed.audit.bundle import open_archive
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli.demo_checks import check_reputation
@@ -113,3 +114,10 @@ def test_a_port_that_is_taken_is_named_before_any_work(tmp_path: Path) -> None:
         ended = called("demo", "--serve", "--port", str(taken.getsockname()[1]), "--dir", str(tmp_path / "w"))
     assert (ended.code, "another --port" in ended.err) == (2, True)
     assert not (tmp_path / "w").exists()
+
+
+@pytest.mark.slow
+def test_it_runs_on_a_chain_that_makes_blocks_by_itself(tmp_path: Path) -> None:
+    with DevnetServer(block_time=2) as chain:
+        ended = called("demo", "--rpc", chain.url, "--rounds", "1", "--dir", str(tmp_path / "w"), "--json")
+    assert (ended.code, ended.document["verified"]) == (0, True), ended.err

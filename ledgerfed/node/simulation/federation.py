@@ -14,7 +14,7 @@ from typing import Protocol, cast
 from ledgerfed.consensus import scheme_of
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.deployment import deploy
-from ledgerfed.ledger.funding import grant
+from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
@@ -169,7 +169,7 @@ def _deploy(
     path: Path, url: str, config: FederationConfig, members: Sequence[SimulatedMember]
 ) -> FederationFile:
     addresses = tuple(member.signer.address for member in members)
-    grant(JsonRpc(url), addresses)
+    fund(JsonRpc(url), addresses)
     model = config.genesis_model().hash()
     reputations = (config.genesis_reputation,) * len(members)
     root = reputation_tree(reputations, config.depth).root
