@@ -323,7 +323,6 @@ class Desk:
         Raises:
             NotFoundError: this server shows no such federation.
             ConflictError: it shows two, on two chains or with one name.
-            InvalidValueError: it is no name here, and a malformed address.
         """
         with self.read() as connection:
             if not _ADDRESS.fullmatch(contract):
@@ -349,11 +348,9 @@ class Desk:
             raise ConflictError(f"several federations are called {name!r}; give an address: {addresses}")
         if matching:
             return replace(matching[0], is_by_name=True)
-        if name.startswith("0x"):
-            raise InvalidValueError(f"an address is 0x and 40 hex digits, got {name!r}; see /v1/federations")
         raise NotFoundError(
-            f"no federation here is called {name!r}; /v1/federations has the names, and /v1/studies the "
-            "paths of studies"
+            f"no federation here has the name or address {name!r}; /v1/federations lists them, and "
+            "/v1/studies has the paths of studies"
         )
 
     @contextmanager

@@ -86,13 +86,14 @@ def test_every_route_answers_for_a_network_or_says_why_not(lab):
         if path == "/v1/federations/{federation}/events":  # a stream without end
             continue
         known["name"] = "page.css" if "static" in path else lab.walk.config.name
-        asked = path.format(**known, ending="csv" if "events" in path else "html")
+        asked = path.format(**known, ending="csv" if "/audit/" in path else "html")
         end = asked.rpartition("/")[2]
         for method in methods:
             body = EXAMPLE if method == "post" else None
             answer = lab.home.request(method, asked + QUERIES.get(end, "") * ("proofs" in path), json=body)
             reason = "no models" if path == "/v1/forecasts/models" else NOT_HERE.get(end)
-            reason = "only the member answers" if (method, path) == ("post", "/studies/{name}") else reason
+            if method != "get" and path in ("/studies/{name}", "/sign-in"):
+                reason = "only this server's own page"
             is_there = reason is None or path == "/risks"  # that page says why it has no list
             assert answer.status_code == (200 if is_there else 404), (asked, answer.text)
             assert reason is None or reason in answer.text, (asked, answer.text)

@@ -190,11 +190,8 @@ def test_a_name_answers_as_the_address_does_but_never_as_immutable(serve, pages)
     assert (refused.status_code, to_hex(other.contract) in refused.json()["detail"]) == (409, True)
 
 
-def test_an_unknown_name_is_not_found_and_half_an_address_is_malformed(served):
-    assert [served.client.get(f"/v1/federations/{one}").status_code for one in ("other", "0x12")] == [
-        404,
-        422,
-    ]
+def test_an_unknown_name_or_half_an_address_is_not_found(served):
+    assert {served.client.get(f"/v1/federations/{one}").status_code for one in ("other", "0x12")} == {404}
 
 
 def test_the_abi_is_that_of_the_deployed_version(served):
