@@ -170,7 +170,7 @@ def test_a_damaged_document_takes_only_the_page_of_its_round(serve):
 def test_the_trail_tells_each_event_in_a_sentence_and_can_be_narrowed(show):
     whole = str(show("/trail"))
     assert "North was let in." in whole
-    assert "The fingerprints of 4 updates were fixed." in whole
+    assert "The hashes of 4 updates were committed." in whole
     assert "The federation has an owner" in whole
     given_up = str(show("/trail?kind=Aborted&of_round="))
     assert given_up.count("An idle pause ended") == 1

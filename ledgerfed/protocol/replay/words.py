@@ -39,9 +39,9 @@ def told(
         case "MemberLeft":
             return f"{names(values['index'])} left, or has another key now."
         case "Sealed":
-            return f"The fingerprints of {values['n']} updates were fixed."
+            return f"The hashes of {values['n']} updates were committed."
         case "Forced":
-            return f"{names(values['index'])} put its own fingerprint in, which had been left out."
+            return f"{names(values['index'])} committed its own update's hash, which had been left out."
         case "Scored":
             of_committee = f"The committee's {'receipts' if planned else 'scores'} were fixed."
             return "The holders' receipts were fixed." if hidden else of_committee
