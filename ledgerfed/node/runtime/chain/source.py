@@ -28,7 +28,7 @@ class ChainSource:
     def of_node(cls, directory: Path, file: FederationFile, url: str) -> ChainSource:
         """Return the chain of a node that was started with `url`; an embedded one may have moved since."""
         source = cls(directory, file, url)
-        if source.movable and source._remembered:
+        if read_place(directory) is not None and source._remembered:  # every move notes a place
             source.url = source._remembered
         return source
 
