@@ -64,11 +64,13 @@ def study_propose(
     Example: ledgerfed study propose sepsis-2 --from sepsis --predictors lactate --purpose "Add lactate"
     """
     from ledgerfed.sdk.studies import draft, propose
+    from ledgerfed.sdk.succession import superseded, way_in
 
     tell = TerminalReporter(as_json=False)
     if write is None and not dry_run:
         made = propose(directory, name, table, purpose, given, tell)
         lines = made.lines() if details else [*made.in_short, _the_rest(made.name)]
+        lines = [*lines, *way_in(made.name, made.predecessor), *superseded(directory, made.name)]
         _tell_signed(
             directory, made.name, f"you have proposed {made.name!r}", as_json, made.document(), lines
         )
@@ -120,12 +122,13 @@ def study_show(
     from ledgerfed.node.runtime.studies.answering import Contribution
     from ledgerfed.node.runtime.studies.overview import Part
     from ledgerfed.sdk.study_view import study_view
+    from ledgerfed.sdk.succession import approval_in_words
     from ledgerfed.sdk.values import source_of
 
     source = source_of(data, {"series": series, "query": query, "sheet": sheet})
     brought = Contribution(source=source, task=task) if data else None
     view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)
-    answer = f"To answer: `ledgerfed study approve {name} TABLE`, or `ledgerfed study decline {name}`"
+    answer = f"To answer: {approval_in_words(directory, name)}, or `ledgerfed study decline {name}`"
     emit(
         view.document(), as_json=as_json, lines=[*view.lines(), *[answer] * (view.summary.part is Part.ASKED)]
     )
@@ -161,6 +164,7 @@ def study_approve(
     from ledgerfed.node.runtime.studies.answering import approve_study, require_approvable
     from ledgerfed.sdk.studies import contribution_of
     from ledgerfed.sdk.study_view import study_view
+    from ledgerfed.sdk.succession import superseded
 
     if table and data:
         raise ConfigurationError("name your table once: after the study's name, or with --data")
@@ -187,7 +191,7 @@ def study_approve(
         said,
         as_json,
         {key: value for key, value in view.document().items() if key in ("site", "brief")},
-        unread,
+        [*unread, *superseded(directory, name)],
         is_signed=not is_member or bool(brought.least),
     )
 

@@ -14,6 +14,7 @@ from typing import Any, Final
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Encoding
+from ledgerfed.protocol.risk_basis import Column
 
 Places = Mapping[str, str]
 """Maps the name of a modality to a member's own file, or database URL."""
@@ -25,6 +26,15 @@ data = {data}  # your own file; it stays on this machine
 _OWN_HEAD: Final = """
 [modalities.{name}]  # without `data`, these are columns of each member's table of outcomes
 """
+_KEPT_HEAD: Final = """
+[modalities.{name}]
+kept = true  # you have no file of it, so it stays as the earlier study has it; remove the table to drop it
+"""
+_KEPT_COLUMNS: Final = """\
+kept_columns = [  # from the earlier study, with their public units, since your files do not give them
+{}]
+"""
+_USUAL_COLUMN: Final = {"log_shift": None, "shape": "linear", "group": 0, "flag": False}
 _OWN_COLUMNS: Final = "columns"
 """The encoder that needs no file of its own."""
 _ENCODER: Final = """\
@@ -37,13 +47,26 @@ class ModalitySettings:
     """What the founder says of a modality: its own file, and the encoder with the settings that it `chose`.
 
     `weights` is the hash that the encoder's weights must have, empty for any. `units` maps features to a
-    centre and a scale.
+    centre and a scale. A modality that the founder lacks is described by its `variables`, or is `kept` from
+    an earlier study with all settings. `kept_columns` are those of an earlier risk model.
     """
 
     data: str
     chosen: Mapping[str, Any] = field(default_factory=dict)
     weights: str = ""
     units: Mapping[str, tuple[float, float]] = field(default_factory=dict)
+    kept: bool = False
+    kept_columns: tuple[Column, ...] = ()
+
+    @property
+    def is_own(self) -> bool:
+        """Whether the founder has the modality, in a file or in its table of outcomes."""
+        return bool(self.data) or (self.chosen.get("encoder") == _OWN_COLUMNS and not self.kept)
+
+    def encoding(self, name: str) -> Encoding:
+        """Return the encoding of a modality that is `kept`; InvalidValueError: it is malformed."""
+        settings = dict(self.chosen)
+        return Encoding(name, settings.pop("encoder"), settings, self.weights)
 
     def require_weights(self, encoding: Encoding) -> None:
         """Raise ConfigurationError if the modality's encoder has other weights here than are named."""
@@ -52,6 +75,33 @@ class ModalitySettings:
                 f"[modalities.{encoding.name}] names the weights {self.weights}, and its encoder has "
                 f"{encoding.weights or 'none'} here; install those weights, or remove the line"
             )
+
+
+class UnknownModalityError(ConfigurationError):
+    """A member `names` modalities that are not `known`; an open model that adds them `needs_units`."""
+
+    names: Sequence[str] = ()
+    known: Sequence[str] = ()
+    needs_units: bool = False
+
+    def lack(self, study: str) -> str:
+        """Return what a study lacks, without a remedy."""
+        has = f", only {', '.join(self.known)}" * bool(self.known)
+        return f"{study!r} has no modality {' or '.join(map(repr, self.names))}{has}"
+
+
+def kept_settings(encoding: Encoding) -> ModalitySettings:
+    """Return the settings that keep this encoding, for a member without a file of it."""
+    return ModalitySettings(
+        "", {**encoding.settings, "encoder": encoding.encoder}, encoding.weights, kept=True
+    )
+
+
+def kept_notes(modalities: Mapping[str, ModalitySettings]) -> list[str]:
+    """Return a note on each modality that is kept from an earlier study."""
+    return [
+        f"kept for the members that have it: the modality {n!r}" for n, one in modalities.items() if one.kept
+    ]
 
 
 def settings_of(encoding: Encoding, place: str) -> ModalitySettings:
@@ -83,14 +133,15 @@ def as_places(modalities: Mapping[str, str | os.PathLike[str]] | None) -> dict[s
     return {name: os.fspath(place) for name, place in (modalities or {}).items()}
 
 
-def require_among(names: Iterable[str], known: Sequence[str]) -> None:
-    """Raise ConfigurationError if a modality is named that is none of those `known` to the federation."""
-    for name in names:
-        if name not in known:
-            has = (
-                f"only {', '.join(known)}; use one of these names" if known else "nor any other; leave it out"
-            )
-            raise ConfigurationError(f"the federation has no modality {name!r}, {has}")
+def require_among(names: Iterable[str], known: Sequence[str], *, needs_units: bool = False) -> None:
+    """Raise UnknownModalityError if a modality is named that is none of those `known` to the federation."""
+    if new := [name for name in names if name not in known]:
+        has = f"only {', '.join(known)}; use one of these names" if known else "nor any other; leave it out"
+        error = UnknownModalityError(
+            f"the federation has no modality {new[0]!r}, {has}, or add it by `ledgerfed study propose --from`"
+        )
+        error.names, error.known, error.needs_units = new, known, needs_units
+        raise error
 
 
 def resolved_places(places: Mapping[str, str | os.PathLike[str]] | None) -> dict[str, str]:
@@ -122,6 +173,29 @@ def modality_text(encoding: Encoding, place: str) -> str:
     return text
 
 
+def modalities_text(modalities: Mapping[str, ModalitySettings], encodings: Sequence[Encoding]) -> str:
+    """Return the tables of a founder's modalities; those with one of the `encodings` have all settings."""
+    settled, text = {one.name: one for one in encodings}, ""
+    for name in dict.fromkeys([*settled, *modalities]):
+        one = modalities[name]
+        if one.kept:
+            settings = {**one.chosen, **({"weights": one.weights} if one.weights else {})}
+            text += _KEPT_HEAD.format(name=toml_key(name))
+            text += "".join(f"{toml_key(key)} = {spelled(value)}\n" for key, value in settings.items())
+        elif name in settled:
+            text += modality_text(settled[name], one.data)
+        elif one.data:
+            text += file_text(name, one.data)
+        if one.kept_columns:
+            text += _KEPT_COLUMNS.format("".join(map(_column_line, one.kept_columns)))
+    return text
+
+
+def _column_line(column: Column) -> str:
+    usual = _USUAL_COLUMN | {"modality": column.modality}
+    return f"    {spelled({k: value for k, value in column.document().items() if value != usual.get(k)})},\n"
+
+
 def spelled(value: object) -> str:
     """Return a value as TOML writes it; a JSON text, number or boolean is one of TOML too."""
     if isinstance(value, Mapping):
@@ -143,15 +217,34 @@ def _expanded(place: str | os.PathLike[str]) -> str:
 def _settings(name: str, table: dict[str, Any], file: Path) -> ModalitySettings:
     where = f"[modalities.{toml_key(name)}]"
     place, weights, units = table.pop("data", None), table.pop("weights", ""), table.pop("units", {})
-    is_in_outcomes = place is None and table.get("encoder") == _OWN_COLUMNS
-    if not is_in_outcomes and (not isinstance(place, str) or not place):
-        raise InvalidValueError(f'data in {where} names your file, such as "{name}.csv"; got {place!r}')
+    kept, columns = table.pop("kept", False), _columns(name, table.pop("kept_columns", []), where)
+    if kept is not False and (kept is not True or place is not None or units or "encoder" not in table):
+        raise InvalidValueError(
+            f"kept in {where} is true, with an `encoder` and without `data` or `units`; to use a file of "
+            f"yours, write the settings again with --modality {name}=FILE"
+        )
+    has_no_file = place is None and (kept or "variables" in table or table.get("encoder") == _OWN_COLUMNS)
+    if not has_no_file and (not isinstance(place, str) or not place):
+        raise InvalidValueError(
+            f'data in {where} names your file, such as "{name}.csv"; got {place!r}. If only partners have '
+            "this modality, list its `variables` instead"
+        )
     if not isinstance(weights, str):
         raise InvalidValueError(f"weights in {where} is a hash as text, got {weights!r}")
     if not isinstance(units, dict):
         raise InvalidValueError(f'units in {where} is a table such as {{"age" = [60, 15]}}, got {units!r}')
-    data = "" if is_in_outcomes else place if "://" in place else str(file.parent / _expanded(place))
-    return ModalitySettings(data, table, weights, _units(units, where))
+    data = "" if has_no_file else place if "://" in place else str(file.parent / _expanded(place))
+    return ModalitySettings(data, table, weights, _units(units, where), kept, columns)
+
+
+def _columns(name: str, listed: object, where: str) -> tuple[Column, ...]:
+    remedy = "leave it as --write has made it"
+    if not isinstance(listed, list) or not all(isinstance(one, dict) for one in listed):
+        raise InvalidValueError(f"kept_columns in {where} is a list of tables, got {listed!r:.80}; {remedy}")
+    try:
+        return tuple(Column.from_document(_USUAL_COLUMN | one | {"modality": name}) for one in listed)
+    except InvalidValueError as error:
+        raise InvalidValueError(f"kept_columns in {where}: {error}; {remedy}") from error
 
 
 def _units(units: Mapping[str, Any], where: str, prefix: str = "") -> dict[str, tuple[float, float]]:

@@ -20,8 +20,7 @@ from ledgerfed.files import read_toml, write_whole
 from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.founder_file import Founder, FounderFile, setting_lines, spelled_values
 from ledgerfed.membership.modality_tables import (
-    file_text,
-    modality_text,
+    modalities_text,
     read_modalities,
     spelled,
 )
@@ -120,9 +119,7 @@ def write_founder(
     text += setting_lines(of_port) + lines.own
     text += setting_lines({name: getattr(source, name) for name in OPTIONS})
     text += setting_lines({name: getattr(founder, name) for name in (*_PUBLIC, "private")})
-    text += "".join(modality_text(one, founder.modalities[one.name].data) for one in encodings)
-    known = {encoding.name for encoding in encodings}
-    text += "".join(file_text(name, place) for name, place in founder.places.items() if name not in known)
+    text += modalities_text(founder.modalities, encodings)
     text += lines.tables
     has_url = any("://" in place for place in (source.place, *founder.places.values()))
     try:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.storage import member_record
 from ledgerfed.node.runtime.storage.directory import remembered
+from ledgerfed.node.runtime.studies.overview import StudySummary, study_overview
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +37,21 @@ class OwnFiles:
             modalities={**self.modalities, **modalities},
             client=self.client.changed(client),
         )
+
+
+def lineage(home: Path, name: str) -> Iterator[StudySummary]:
+    """Yield a study and its predecessors, the nearest first, as far as they run the same task."""
+    studies = {one.name: one for one in study_overview(home)}
+    study = first = studies.pop(name, None)
+    while study is not None and first is not None and study.task == first.task:
+        yield study
+        study = studies.pop(study.predecessor or "", None)
+
+
+def inherited_files(home: Path, name: str) -> OwnFiles:
+    """Return the files that the site has brought to a study, or else to its nearest predecessor."""
+    brought = (own_files(study.folder) for study in lineage(home, name))
+    return next((files for files in brought if files != OwnFiles()), OwnFiles())
 
 
 def own_files(folder: Path) -> OwnFiles:

@@ -28,7 +28,7 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
-from ledgerfed.sdk.own_files import OwnFiles, own_files
+from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
 from ledgerfed.sdk.study_view import brief_section, differences_from, settings_lines, succession_lines
 from ledgerfed.sdk.values import client_of, source_of
@@ -121,7 +121,7 @@ def propose(
 def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeywords) -> Contribution:
     """Return what a site brings to a study; what it has brought before stays, unless it is named anew.
 
-    If it names nothing for a successor, it brings the files that it has brought to the predecessor.
+    If it names no table for a successor, it brings the files that it has brought to a predecessor.
 
     Raises:
         LedgerFedError: there is no such study, or a keyword is malformed.
@@ -130,11 +130,9 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
     record = book.named(name)
     before = own_files(record.folder)
     files = before.changed(source_of(table, given), as_places(given["modalities"]), client_of(given))
-    if files == OwnFiles():
-        earlier = (one for one in book.read().values() if one.proposal.hash() == record.proposal.predecessor)
-        files = next(
-            (own_files(one.folder) for one in earlier if one.proposal.task == record.proposal.task), files
-        )
+    if files == OwnFiles(modalities=files.modalities):
+        earlier = inherited_files(book.home, name)
+        files = replace(earlier, modalities={**earlier.modalities, **files.modalities})
     names_more = table or files != before or given["family"] or given["other_size"] or given["expose"]
     has_named_task = (record.folder / JOINED).exists()
     return Contribution(

@@ -26,7 +26,7 @@ from ledgerfed.node.runtime.studies.wording import root_settings
 from ledgerfed.options import Scope
 from ledgerfed.sdk.init import Wanted, task_request
 from ledgerfed.sdk.keywords import ModelKeywords, Place
-from ledgerfed.sdk.own_files import OwnFiles, own_files
+from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.signature import declared
 from ledgerfed.sdk.task_options import chosen_among
 from ledgerfed.sdk.values import source_of
@@ -137,7 +137,7 @@ def _earlier(asked: Asked, predecessor: str) -> tuple[Settings, OwnFiles]:
     record = StudyBook(asked.home).named(predecessor)
     if not (record.folder / JOINED).exists():
         require_named(record.proposal.task, asked.given["task"] and record.proposal.task)
-    return settings_of(record.proposal), own_files(record.folder)
+    return settings_of(record.proposal), inherited_files(asked.home, predecessor)
 
 
 def _privacy(earlier: Settings, asked: SecureSettings | None, members: int) -> SecureSettings | None:

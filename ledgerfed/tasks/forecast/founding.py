@@ -6,6 +6,7 @@ covariates and encodings of the founding hold, since partners encode their files
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -13,13 +14,13 @@ from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import VARIATION
 from ledgerfed.data.regression.observed import observed_in
 from ledgerfed.data.tables.dataframe import Columns
-from ledgerfed.data.tables.member import MemberRows, read_member
+from ledgerfed.data.tables.member import read_member
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
-from ledgerfed.tasks.forecast.model.training.modalities import read_tables, settle_all
+from ledgerfed.tasks.forecast.model.training.modalities import read_tables, settle_all, settle_described
 from ledgerfed.tasks.forecast.model.training.reading import read_rows
 from ledgerfed.tasks.forecast.own_table import tell_table
 from ledgerfed.tasks.forecast.settings import Decisions
@@ -39,8 +40,16 @@ def with_encodings(founder: Founder, decisions: Decisions) -> Decisions:
     source, usual = decisions.source_of(founder.source), Columns()
     rows = read_member(source, replace(decisions, observed=()).basis())
     names = Columns(rows.series or usual.series, rows.time or usual.time)
-    tables = read_tables({name: one.data for name, one in used.items()}, names)
-    encodings = settle_all(tables, {name: one.chosen for name, one in used.items()}, decisions.frequency)
+    tables = read_tables({name: one.data for name, one in used.items() if one.data}, names)
+    own = settle_all(tables, {name: used[name].chosen for name in tables}, decisions.frequency)
+    settled = {encoding.name: encoding for encoding in own}
+    for name, one in used.items():
+        if one.kept:
+            settled[name] = one.encoding(name)
+        elif not one.data:
+            settled[name], features = settle_described(name, one.chosen, decisions.frequency)
+            _require_features({name: features}, decisions)
+    encodings = tuple(settled[name] for name in used if name in settled)
     for encoding in encodings:
         used.pop(encoding.name).require_weights(encoding)
     for name in used:
@@ -69,7 +78,8 @@ def told_founder(home: Path, founder: Founder, decisions: Decisions, tell: Repor
     founder = replace(founder, decisions=decisions, modalities=used)
     source = decisions.source_of(founder.source)
     rows = read_rows(source, decisions.basis(), founder.places, work_in(home, tell))
-    _require_features(rows, decisions)
+    made = {one.name: one.channels for one in rows.panels[0].modalities if one.name in founder.places}
+    _require_features(made, decisions)
     tell_table(tell, rows, decisions.min_series)
     return founder
 
@@ -82,8 +92,7 @@ def _as_founded(decisions: Decisions, basis: Basis, tell: Reporter) -> Decisions
     return replace(decisions, observed=observed_in(basis), encodings=basis.encodings)
 
 
-def _require_features(rows: MemberRows, decisions: Decisions) -> None:
-    made = {one.name: one.channels for one in rows.panels[0].modalities if one.name in decisions.modalities}
+def _require_features(made: Mapping[str, Sequence[str]], decisions: Decisions) -> None:
     for covariate in decisions.observed:
         if covariate.modality in made and covariate.column not in made[covariate.modality]:
             raise ConfigurationError(

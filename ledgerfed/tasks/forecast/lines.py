@@ -144,7 +144,7 @@ def read_decisions(file: FounderFile) -> Decisions:
             f'observed is a list such as ["sensor", {{column = "rain", lags = [1, 2]}}], got {observed!r}'
         )
     for name, one in modalities.items():
-        if not one.data:
+        if one.is_own and not one.data:
             raise InvalidValueError(f'data in [modalities.{name}] names your file, such as "{name}.csv"')
         if one.units:
             raise InvalidValueError(f'units in [modalities.{name}] needs task = "{RISK}"; remove it')

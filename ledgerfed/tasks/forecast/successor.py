@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ledgerfed.data.regression.basis import PAST
-from ledgerfed.membership.modality_tables import settings_of, spelled
+from ledgerfed.membership.modality_tables import kept_notes, kept_settings, settings_of, spelled
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.tasks.forecast.init import choices_of, surveyed
@@ -21,23 +20,21 @@ def succeed(request: Request, earlier: Decisions) -> Proposal:
     )
     added = {name: place for name, place in places.items() if name not in earlier.modalities}
     suggested, found, encodings = surveyed(replace(request, source=source, modalities=added))
-    kept = [one for one in earlier.encodings if one.name in places]
-    observed = [one for one in earlier.observed if one.modality == PAST or one.modality in places]
+    kept = earlier.encodings
     decisions = replace(
         with_options(earlier, request.options),
         target=found.target,
         country=source.country or earlier.country,
-        observed=(*observed, *(one for one in found.observed if one.modality in added)),
+        observed=(*earlier.observed, *(one for one in found.observed if one.modality in added)),
         encodings=(),
     )
-    modalities = {one.name: settings_of(one, places[one.name]) for one in kept} | {**suggested.modalities}
-    lacking = [name for name in earlier.modalities if name not in places]
+    modalities = {
+        one.name: settings_of(one, places[one.name]) if one.name in places else kept_settings(one)
+        for one in kept
+    } | {**suggested.modalities}
     return Proposal(
         replace(suggested, decisions=decisions, modalities=modalities),
-        table_notes=(
-            *found.notes,
-            *(f"left out: the modality {name!r}; --modality {name}=FILE keeps it" for name in lacking),
-        ),
+        table_notes=(*found.notes, *kept_notes(modalities)),
         choices=choices_of(replace(decisions, encodings=(*kept, *encodings)), found, request),
         encodings=(*kept, *encodings),
     )

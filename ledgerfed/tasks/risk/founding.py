@@ -28,6 +28,7 @@ from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES
 from ledgerfed.tasks.risk.options import RiskPlan
+from ledgerfed.tasks.risk.partners_modalities import with_modalities
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 
@@ -45,12 +46,7 @@ def proposed(
     plan, modalities = asdict(founder.plan or RiskPlan()), founder.modalities
     publishes_units = plan.pop("publish_units")
     coarse = founder.decisions.privacy is not None and not publishes_units
-    options = RiskOptions(
-        outcome=decisions_of(founder).target,
-        encoders={name: one.chosen for name, one in modalities.items()},
-        units={name: one.units for name, one in modalities.items() if one.units},
-        **plan,
-    )
+    options = with_modalities(RiskOptions(outcome=decisions_of(founder).target, **plan), modalities)
     if (privacy := founder.decisions.privacy) is not None and privacy.epsilon is not None:
         options = options.with_noise()
     data = risk_data(founder.source, founder.places)
@@ -140,6 +136,9 @@ def _kept(home: Path, founder: Founder) -> RiskBasis | None:
 def _settings(founder: Founder) -> str:
     """Return all that the basis follows from, but for the files."""
     modalities = {name: asdict(replace(one, data="")) for name, one in founder.modalities.items()}
+    for one in modalities.values():
+        if not one["kept"] and not one["kept_columns"]:  # as earlier releases have kept it
+            del one["kept"], one["kept_columns"]
     plan = asdict(founder.plan or RiskPlan())
     if plan["regime"] == AUTO:  # as earlier releases have kept it
         del plan["regime"]

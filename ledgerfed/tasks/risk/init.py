@@ -26,6 +26,7 @@ from ledgerfed.tasks.risk.founding import (
 )
 from ledgerfed.tasks.risk.model.one_table import own_columns
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan, refuse_open_limits, require_fit
+from ledgerfed.tasks.risk.partners_modalities import only_needed
 from ledgerfed.tasks.risk.settings import RiskDecisions
 from ledgerfed.tasks.table_task import about_privacy
 
@@ -48,6 +49,7 @@ def proposal_of(founder: Founder, request: Request) -> Proposal:
     of_privacy = tuple(about_privacy(planned, request.file, of_people=True))  # it refuses what conflicts
     choices = (*_about_features(basis), *_about_units(planned, founder.plan, request.file), *of_privacy)
     table_notes = tuple(dict.fromkeys((*held, *notes)))
+    founder = replace(founder, modalities=only_needed(founder.modalities, basis, cohort.design))
     return Proposal(founder, table_notes=table_notes, choices=choices, encodings=basis.encodings)
 
 

@@ -8,17 +8,19 @@ from typing import Any, Final
 
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.modality_tables import ModalitySettings, settings_of, spelled
+from ledgerfed.membership.modality_tables import ModalitySettings, kept_notes, settings_of, spelled
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
-from ledgerfed.protocol.risk_basis import RiskBasis, Shape, regime_in_words
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape, regime_in_words
+from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
+from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, joined_by, own_encoding
 from ledgerfed.tasks.risk.model.options import regime_setting
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
+from ledgerfed.tasks.risk.partners_modalities import kept_from
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 _OF_VARIABLES: Final = ("variables", "levels", "flags", "ordered", "missing")
@@ -29,19 +31,20 @@ _WITH_UNITS: Final = (Shape.LINEAR, Shape.PRODUCT)
 def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
     """Return the earlier model with the predictors and modalities that the request adds or ignores.
 
-    The shared units are made anew, from the proposer's files.
+    The shared units are made anew, from the proposer's files. What these lack is kept as it was.
     """
     basis = earlier.require_basis()
     source = replace(request.source, target=request.source.target or earlier.target)
     asked = risk_founder(replace(request, source=source))
     own = own_encoding(basis.encodings)
+    has_own = own is not None and _has_attributes(replace(request, source=source), basis, own.name)
     modalities = {
         one.name: settings_of(one, request.modalities.get(one.name, ""))
         for one in basis.encodings
-        if one is own or one.name in request.modalities
+        if (one is own and has_own) or one.name in request.modalities
     }
-    lacking = [name for name in basis.modalities if name not in modalities]
-    if own is not None:
+    modalities = kept_from(basis, modalities)
+    if own is not None and has_own:
         modalities[own.name] = _with_predictors(modalities[own.name], request.options)
     added = {
         name: one
@@ -53,11 +56,20 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
         asked,
         decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=fit, rules=None),
         modalities=modalities | added,
-        plan=_plan(basis, request.options),
+        plan=_plan(
+            basis, request.options, lacks_regime=any(modalities[p.modality].kept for p in basis.points)
+        ),
     )
     proposal = proposal_of(founder, request)
-    notes = (f"left out: the modality {name!r}; --modality {name}=FILE keeps it" for name in lacking)
-    return replace(proposal, table_notes=(*proposal.table_notes, *notes))
+    return replace(proposal, table_notes=(*proposal.table_notes, *kept_notes(modalities)))
+
+
+def _has_attributes(request: Request, basis: RiskBasis, name: str) -> bool:
+    """Return whether the proposer names predictors, or has any of the earlier ones beside its outcomes."""
+    if any(request.options.get(key) for key in ("predictors", "categories", "ignore")):
+        return True
+    basis = replace(basis, outcome=request.source.target or basis.outcome)
+    return name in joined_by(basis, risk_data(request.source, request.modalities)).modalities
 
 
 def _fit(earlier: RiskDecisions) -> str:
@@ -65,12 +77,12 @@ def _fit(earlier: RiskDecisions) -> str:
     return DESCENT if earlier.privacy is None or earlier.privacy.batches is None else ONE_PASS
 
 
-def _plan(basis: RiskBasis, options: Mapping[str, Any]) -> RiskPlan:
+def _plan(basis: RiskBasis, options: Mapping[str, Any], *, lacks_regime: bool) -> RiskPlan:
     """Return the plan that gives the earlier basis, with the settings that are chosen anew."""
     kept = {name: getattr(basis, name) for name in field_names(RiskPlan) if hasattr(basis, name)}
     could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
     kept["nonlinear"] = _bends(basis) or not could_bend
-    kept["regime"] = regime_setting(basis.points)
+    kept["regime"] = AUTO if lacks_regime else regime_setting(basis.points)
     if options.get("horizon", basis.horizon) != basis.horizon:
         del kept["every"]
     return RiskPlan(**kept | given_for(RiskPlan, options))

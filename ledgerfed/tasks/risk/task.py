@@ -120,7 +120,7 @@ class RiskPrediction(Task):
                 f"{settings.name!r} predicts risks; leave out --family, --other-size and --keep-unusual"
             )
         source, basis = outcomes_source(site.source).resolved(), settings.require_basis()
-        require_among(site.modalities, basis.modalities)
+        require_among(site.modalities, basis.modalities, needs_units=True)
         places, hidden = resolved_places(site.modalities), settings.privacy is not None
         told_files(site.home, source, places, basis, site.tell, hidden=hidden)
 

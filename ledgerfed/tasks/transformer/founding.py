@@ -5,13 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from ledgerfed.data.regression import Basis
+from ledgerfed.data.regression.observed import observed_in
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
-from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.modality_tables import kept_settings, resolved_places
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.runtime.proposal import Request
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.tasks.forecast import lines as forecast_lines
 from ledgerfed.tasks.forecast.init import surveyed
@@ -19,12 +22,18 @@ from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.lines import client_text, network_text, read_client, without_rounds
 from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.network.vector_task import decisions_of
+from ledgerfed.tasks.products import inputs_of
 from ledgerfed.tasks.risk import lines as risk_lines
 from ledgerfed.tasks.risk.founding import outcomes_source
 from ledgerfed.tasks.risk.init import risk_founder
 from ledgerfed.tasks.risk.options import RiskPlan
+from ledgerfed.tasks.risk.partners_modalities import kept_from
 from ledgerfed.tasks.risk.settings import RiskDecisions
+from ledgerfed.tasks.transformer.model.forecast_plan import read_plan
+from ledgerfed.tasks.transformer.model.risk_inputs import RiskNetwork
 
+EARLIER: Final = "earlier"
+"""The option of a successor's request that has its predecessor's description."""
 _OF_CASES: Final = {"horizon", "every", "publish_units", "nonlinear"}
 _OF_LINEAR: Final = {"min_series", "magnitude", *field_names(RiskPlan)} - _OF_CASES
 
@@ -79,11 +88,29 @@ def transformer_founder(request: Request) -> tuple[Founder, tuple[Encoding, ...]
         if "publish_units" in request.options:
             raise ConfigurationError("--publish-units belongs to --task risk; add it")
         linear, _, encodings = surveyed(request)
+    if EARLIER in request.options:
+        linear = _with_lacking(linear, linear_basis(request.options[EARLIER]))
     decisions = NetworkDecisions.beside(linear.decisions, request.options.get("plan", NetworkPlan()))
     return replace(linear, decisions=decisions, inputs=linear.decisions), encodings
+
+
+def linear_basis(builtin: str) -> RiskBasis | Basis:
+    """Return the basis of the linear task whose files a Transformer reads."""
+    return RiskNetwork.from_text(builtin).linear if inputs_of(builtin) == RISK else read_plan(builtin).basis
+
+
+def _with_lacking(linear: Founder, earlier: RiskBasis | Basis) -> Founder:
+    """Return the founder with those modalities of an earlier basis that its own files do not give."""
+    own, decisions = linear.modalities, linear.decisions
+    if isinstance(earlier, RiskBasis):
+        return replace(linear, modalities={**kept_from(earlier, {}), **own})
+    assert isinstance(decisions, Decisions)
+    kept = {one.name: kept_settings(one) for one in earlier.encodings if one.name not in own}
+    observed = *decisions.observed, *(one for one in observed_in(earlier) if one.modality in kept)
+    return replace(linear, decisions=replace(decisions, observed=observed), modalities={**kept, **own})
 
 
 def used_places(founder: Founder) -> dict[str, str]:
     """Return the founder's files of the modalities that the Transformer reads."""
     names = founder.inputs.modalities if isinstance(founder.inputs, Decisions) else founder.places
-    return resolved_places({name: founder.places[name] for name in names})
+    return resolved_places({name: founder.places[name] for name in names if name in founder.places})

@@ -43,7 +43,7 @@ def describe(home: Path, founder: Founder, tell: Reporter) -> str:
 def check(home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
     """Say what of a member's files is used and held out, and cut the windows; raises if one is unreadable."""
     network = RiskNetwork.from_text(builtin)
-    require_among(data.modalities, network.linear.modalities)
+    require_among(data.modalities, network.linear.modalities, needs_units=True)
     cohort = told_files(home, data.source, data.modalities, network.linear, tell, hidden=True)()
     with_waveforms(network, cohort, risk_data(data.source, data.modalities), work_in(home, tell))
     for line in _split_in_words(cohort, network.linear.min_events):

@@ -53,7 +53,14 @@ from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.task import refuse_family
 from ledgerfed.tasks.transformer import data_use
 from ledgerfed.tasks.transformer.forecast_member import TransformerForecastMember
-from ledgerfed.tasks.transformer.founding import file_lines, read_file, transformer_founder, used_places
+from ledgerfed.tasks.transformer.founding import (
+    EARLIER,
+    file_lines,
+    linear_basis,
+    read_file,
+    transformer_founder,
+    used_places,
+)
 from ledgerfed.tasks.transformer.inputs import inputs_for
 from ledgerfed.tasks.transformer.model.forecast_model import ForecastTransformer
 from ledgerfed.tasks.transformer.model.forecast_plan import ForecastPlan, read_plan
@@ -91,12 +98,17 @@ class TransformerTraining(NetworkTraining):
         return replace(measured(request, founder, self.tried, *of_units), encodings=encodings)
 
     def succeed(self, request: Request, earlier: NetworkDecisions) -> Proposal:
-        """Keep the target and a risk's horizon too; the inputs are chosen anew, from the proposer's files."""
+        """Keep the target, a risk's horizon, and what the proposer lacks; its own inputs are chosen anew."""
         builtin, options = earlier.require_basis().builtin or "", dict(request.options)
         if inputs_of(builtin) == RISK and (horizon := json.loads(builtin)["linear"]["horizon"]):
             options.setdefault("horizon", horizon)
         source = earlier.source_of(replace(request.source, target=request.source.target or earlier.target))
-        return super().succeed(replace(request, source=source, options=options), earlier)
+        return super().succeed(replace(request, source=source, options=options | {EARLIER: builtin}), earlier)
+
+    def settings_in_words(self, settings: NetworkDecisions) -> dict[str, str]:
+        encodings = linear_basis(settings.require_basis().builtin or "").encodings
+        modalities = {f"modality {one.name}": f"encoder {one.encoder}" for one in encodings}
+        return super().settings_in_words(settings) | modalities
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         require_family(founder.family)

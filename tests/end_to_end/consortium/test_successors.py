@@ -107,8 +107,8 @@ def test_a_risk_model_keeps_its_terms_and_gains_or_loses_predictors_and_modaliti
     ]
     sites.share()
     without = north.draft("less", "rows.csv", predecessor="more")
-    assert "leaves out modality stay" in without.differences
-    assert any("--modality stay=FILE keeps it" in note for note in without.notes)
+    assert not without.differences
+    assert "kept for the members that have it: the modality 'stay'" in without.notes
     with pytest.raises(ConfigurationError, match="no predictor 'HEIGHT' to ignore"):
         south.draft("wrong", predecessor="more", ignore=["HEIGHT"])
     with pytest.raises(ConfigurationError, match="runs the task 'risk'"):

@@ -16,7 +16,7 @@ from ledgerfed.membership.declared_sizes import own_size_in_words
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.join_client import require_named
-from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.modality_tables import Places, UnknownModalityError, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.studies.book import StudyBook
@@ -42,6 +42,7 @@ from ledgerfed.node.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
+from ledgerfed.node.runtime.studies.new_modality import refusal_in_study
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.site_view import admitted, require_allowed
 from ledgerfed.node.runtime.task import task_for, task_named
@@ -239,7 +240,10 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     task, places = task_for(config), (valid_source(brought.source).place, *brought.modalities.values())
     require_table_spared(book.home, *places)
     site = brought.site(folder, tell)
-    task.check(site, settings)
+    try:
+        task.check(site, settings)
+    except UnknownModalityError as error:
+        raise refusal_in_study(error, book, name, signer.address, site, USUAL_LEAST) from error
     stake = task.stake(site, settings)
     usual = startup_of(settings, "", None, brought.source, Links())
     startup = replace(

@@ -8,9 +8,10 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.data.modalities.durations import duration_text, parse_duration
-from ledgerfed.data.modalities.encode import has_codes_outside, settle
-from ledgerfed.data.modalities.encoder import Clock, Encoded, Feature, Flags, Scale, Work
+from ledgerfed.data.modalities.described import described_table
+from ledgerfed.data.modalities.durations import clock_of, duration_text, parse_duration
+from ledgerfed.data.modalities.encode import encode, has_codes_outside, settle
+from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, Flags, Scale, Work
 from ledgerfed.data.modalities.event_log import default_every
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.errors import InvalidValueError
@@ -24,10 +25,11 @@ from ledgerfed.tasks.risk.model.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
 from ledgerfed.tasks.risk.model.default_window import with_window
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
+from ledgerfed.tasks.risk.model.kept_columns import kept_offers, kept_units, with_kept_predictors, with_regime
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.products import WIDEST, Founding, with_products
+from ledgerfed.tasks.risk.model.products import WIDEST, Founding
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
 
 INTERVALS: Final = 4
@@ -90,8 +92,9 @@ def survey(
     data = joined(data, own, knowing(roles, chosen.get(own or "")))
     tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col, chosen))
     if own is not None:
+        tables[own] = with_kept_predictors(own, tables[own], options)
         tables[own], chosen[own], notes = predictors_of(tables[own], chosen[own])
-    require_known([*options.encoders, *options.units], [*tables])
+    require_known([*options.encoders, *options.units], [*tables, *options.described])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
     keys = data.id_col, data.time_col, member_col
@@ -127,16 +130,21 @@ def basis_of(
     for encoding in found.encodings:
         modality, origin = found.encoded[encoding.name], found.tables[encoding.name].origin
         columns = _columns(encoding.name, modality, sources, options, coarse=coarse)
+        columns = kept_units(encoding.name, options, coarse=coarse) | columns
         offers += offers_of(encoding, modality, columns, options, sources[0] if sources else None)
         used = {f.variable for f in modality.features if f.name in columns}
         if unused := [*dict.fromkeys(f.variable for f in modality.features if f.variable not in used)]:
             why = f"constant, or fewer than {FEWEST_VALUES} values; give `units` to keep them"
             notes.append(f"{origin}: left out {_listed(unused)} ({why})")
+    offers += (offer for one in options.lacking for offer in kept_offers(one, options, coarse=coarse))
+    described = [_described(name, options, found.outcomes.cases.clock) for name in options.described]
+    offers += (offer for _, offered in described for offer in offered)
+    of_partners = *options.lacking, *(encoding for encoding, _ in described)
     intercepts = max(INTERVALS, _intercepts(found))
     taken, on_width = within_width(offers, intercepts, by_descent=by_descent)
     founding = Founding(options, found.encodings, found.encoded, found.outcomes, sources, coarse, by_descent)
     room = (MAX_WIDTH - intercepts if by_descent else WIDEST) - len(taken)
-    taken, on_regime = with_products(founding, taken, room)
+    taken, on_regime = with_regime(founding, taken, room)
     notes += [*on_width, *on_regime]
     shared = [offer.column for offer in taken if offer.column.point is None]
     groups = [*dict.fromkeys(offer.group for offer in taken)]
@@ -145,7 +153,7 @@ def basis_of(
         groups = [*dict.fromkeys(offer.group for offer in taken)]
     basis = RiskBasis(
         options.outcome,
-        tuple(with_bounds(one, found.encoded[one.name], shared) for one in found.encodings),
+        (*(with_bounds(one, found.encoded[one.name], shared) for one in found.encodings), *of_partners),
         tuple(replace(offer.column, group=groups.index(offer.group)) for offer in taken),
         options.horizon,
         options.every,
@@ -168,6 +176,23 @@ def as_pinned(found: Survey, basis: RiskBasis) -> Survey:
         changed, {one.name: found.tables[one.name] for one in changed}, found.outcomes.cases, _NO_WORK
     )
     return replace(found, encodings=basis.encodings, encoded={**found.encoded, **again})
+
+
+def _described(name: str, options: RiskOptions, clock: Clock) -> tuple[Encoding, list[Offer]]:
+    """Return the encoding and the offers of a modality without a file, for cases on this clock."""
+    chosen, given = options.described[name], options.units.get(name, {})
+    clocks = clock, *(clock_of(chosen.get(key, "")) for key in ("window", "delay")), Clock.DATES
+    table = described_table(name, chosen, next(one for one in clocks if one is not Clock.NONE))
+    encoding = settle(name, table, chosen)
+    modality = encode(encoding, table, Cases(table.units, table.times, table.clock))
+    if bare := [one.variable for one in modality.features if not _by_hand(name, one, given, flags=True)]:
+        raise InvalidValueError(
+            f"{table.origin} has no `data`, so {bare[0]!r} needs a centre and a scale, such as "
+            f'units = {{"{bare[0]}" = [80, 15]}}, or its `levels`'
+        )
+    columns = _columns(name, modality, (), options, coarse=False)
+    offers = [*offers_of(encoding, modality, columns, options, None)]
+    return with_bounds(encoding, modality, [*columns.values()]), offers
 
 
 def _intercepts(found: Survey) -> int:

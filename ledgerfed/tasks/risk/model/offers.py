@@ -52,7 +52,7 @@ def offers_of(
     cases: Flags | None,
 ) -> Iterator[Offer]:
     """Yield a modality's columns, and the deviations of each variable's first; `cases` are the founder's."""
-    earlier, with_spread = defaultdict[str, list[Floats]](list), set[str]()
+    earlier, kinds = defaultdict[str, list[Floats]](list), defaultdict[str, list[str]](list)
     for k, feature in enumerate(modality.features):
         if (column := columns.get(feature.name)) is None:
             continue
@@ -61,14 +61,24 @@ def offers_of(
         values = np.empty(0) if cases is None else standardised(column, modality.values[cases, k])
         repeats = place > 0 and any(_repeats(values, other) for other in earlier[feature.variable])
         earlier[feature.variable].append(values)
-        is_first_spread = place > 0 and kind in _SPREADS and feature.variable not in with_spread
-        with_spread |= {feature.variable} if kind in _SPREADS else set()
-        rank = 1 if is_first_spread else 2 * place
-        yield Offer(column, (encoding.name, Shape.LINEAR, kind), rank, repeats and not is_first_spread)
+        before = kinds[feature.variable][:place]
+        kinds[feature.variable].append(kind)
+        rank = rank_of(Shape.LINEAR, kind, before)
+        yield Offer(column, (encoding.name, Shape.LINEAR, kind), rank, repeats and rank != 1)
         bends = options.nonlinear and not options.is_plain and place < BENT
         if bends and feature.scale in (Scale.MEASUREMENT, Scale.SCORE):
             bent = replace(column, shape=Shape.DEVIATION)
-            yield Offer(bent, (encoding.name, Shape.DEVIATION), 2 * place + 3, repeats)
+            yield Offer(
+                bent, (encoding.name, Shape.DEVIATION), rank_of(Shape.DEVIATION, kind, before), repeats
+            )
+
+
+def rank_of(shape: Shape, statistic: str, before: Sequence[str]) -> int:
+    """Return the rank of a column whose variable has the statistics `before` this one."""
+    if shape is Shape.DEVIATION:
+        return 2 * len(before) + 3
+    is_first_spread = bool(before) and statistic in _SPREADS and not {*before} & {*_SPREADS}
+    return 1 if is_first_spread else 2 * len(before)
 
 
 def within_width(

@@ -9,8 +9,9 @@ from math import isfinite
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
-from ledgerfed.protocol.risk_basis import AUTO, Point
+from ledgerfed.protocol.risk_basis import AUTO, Column, Point
 from ledgerfed.tasks.risk.options import RiskPlan
 
 NONE: Final = "none"
@@ -27,6 +28,9 @@ class RiskOptions:
     modality and feature or variable, in place of the founder's own. A `ridge` of 0 asks for the maximum
     likelihood estimate: features enter as they are recorded, without logarithm, limit or deviation.
     `read_regime` explains `regime`.
+
+    The founder has no file of the modalities that are `described` by their settings and `units`, or `lacking`
+    with an earlier study's encoding. `kept` are that study's columns (`risk.model.kept_columns`).
     """
 
     outcome: str = "y"
@@ -40,6 +44,9 @@ class RiskOptions:
     encoders: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     units: Mapping[str, Mapping[str, tuple[float, float]]] = field(default_factory=dict)
     regime: str = _USUAL.regime
+    described: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    lacking: tuple[Encoding, ...] = ()
+    kept: tuple[Column, ...] = ()
 
     def __post_init__(self) -> None:
         if self.ridge != AUTO and not 0 <= _number(self.ridge) <= 1e6:

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.described import described_table
 from ledgerfed.data.modalities.durations import length_text
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, ModalityTable, Texts, Work
@@ -160,6 +161,16 @@ def settle_all(
     return tuple(
         _settled(name, table, chosen.get(name, {}), Frequency.of(step)) for name, table in timed.items()
     )
+
+
+def settle_described(
+    name: str, chosen: Mapping[str, Any], frequency: Frequency
+) -> tuple[Encoding, list[str]]:
+    """Return the encoding and the features of a modality that has no table; raises as `settle_all`."""
+    table = described_table(name, chosen, _clock(frequency))
+    encoding = _settled(name, table, chosen, frequency)
+    found = encode(encoding, table, Cases(table.units, table.times, table.clock))
+    return encoding, [feature.name for feature in found.features]
 
 
 def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], frequency: Frequency) -> Encoding:
