@@ -96,6 +96,9 @@ class Rules:
     `needs_harm`: a network rejects an update only for a broken rule or measured harm, scores only those that
     raise a doubt, and takes a first claim for its member's size; otherwise a direction suffices, all updates
     are scored, and only agreed sizes count.
+    `fits_unlike_members`: members of a risk federation may differ in modalities, size and event rate: each
+    fills in from its own cases, and tiny members do not set the usual size; otherwise a member fills in from
+    the model's precision, and all sizes count alike.
     """
 
     version: int
@@ -107,6 +110,7 @@ class Rules:
     fits_unlike_columns: bool = False
     fits_unlike_sites: bool = False
     needs_harm: bool = False
+    fits_unlike_members: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -132,7 +136,7 @@ RULES_8: Final = replace(
     RULES_7, version=8, fits_unlike_columns=True, fits_unlike_sites=True, needs_harm=True
 )
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
-RULES_9: Final = replace(RULES_8, version=9)
+RULES_9: Final = replace(RULES_8, version=9, fits_unlike_members=True)
 """They also allow statistics plans that name them (`AnalysisPlan.rules`)."""
 
 

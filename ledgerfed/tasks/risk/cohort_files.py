@@ -18,7 +18,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.versions import RULES_8, Rules
+from ledgerfed.protocol.versions import RULES_9, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import shortage
@@ -59,7 +59,7 @@ def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
 
 
 def own_cohort(
-    source: Source, places: Places, basis: RiskBasis, work: Work, rules: Rules = RULES_8
+    source: Source, places: Places, basis: RiskBasis, work: Work, rules: Rules = RULES_9
 ) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
     attributes = own_encoding(basis.encodings)
@@ -101,7 +101,7 @@ class CohortFiles:
         basis: RiskBasis,
         work: Work,
         clock: Callable[[], float] = time.monotonic,
-        rules: Rules = RULES_8,
+        rules: Rules = RULES_9,
     ) -> None:
         self._read_cohort = partial(own_cohort, source, places, basis, work, rules)
         self._withdrawn = work.withdrawn
@@ -151,7 +151,7 @@ def told_files(
     tell: Reporter,
     *,
     hidden: bool = False,
-    rules: Rules = RULES_8,
+    rules: Rules = RULES_9,
 ) -> CohortFiles:
     """Read a member's files for its node, and say once what they hold; `hidden` is for secure sums."""
     files = CohortFiles(source, places, basis, work_in(home, tell), rules=rules)

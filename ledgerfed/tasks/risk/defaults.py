@@ -23,7 +23,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
-from ledgerfed.protocol.versions import RULES_8
+from ledgerfed.protocol.versions import RULES_9
 
 RISK_GATES: Final = replace(
     GATES,
@@ -83,7 +83,7 @@ def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationC
         precision_scale=PRECISION_SCALE,
         aggregation=Aggregation(hostile=(fewest - 1) // 2),
         exchange=Exchange.NEWTON,
-        rules=RULES_8.version,
+        rules=RULES_9.version,
     )
 
 

@@ -17,7 +17,7 @@ from ledgerfed.protocol.document import without_unset
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.task import RISK
-from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_9
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
@@ -63,7 +63,7 @@ class RiskDecisions(Settings):
         """Return a founder's decisions with the `fit` and `rules` of its federation, or else the newest."""
         by_descent = founded is None or founded.has_descent
         fit = self.fit or (None if self.privacy is None else DESCENT if by_descent else ONE_PASS)
-        return replace(self, fit=fit, rules=RULES_8.version if founded is None else _named_rules(founded))
+        return replace(self, fit=fit, rules=RULES_9.version if founded is None else _named_rules(founded))
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
         fit = DESCENT if config.has_descent else None
