@@ -11,6 +11,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import ModalityTable, Work
+from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import ANY, HELD, PAST, ChannelTerm
 from ledgerfed.data.regression.features import shared_columns
@@ -70,6 +71,27 @@ def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], 
     seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
     observed = screen(seen, columns(), ordinary)
     return columns(observed=observed, encodings=encodings, yearly=True, short_term=True)
+
+
+def node_needs(table: SeriesTable, basis: Basis, member_of: Mapping[str, str]) -> Iterator[str]:
+    """Yield what real nodes need if no member has all observed covariates."""
+    if not (used := {(one.modality, one.column): one.name for one in observed_in(basis)}):
+        return
+    lacking = {member: {*used} for member in member_of.values()}
+    for panel in table.panels:
+        lacking[member_of[panel.name]] -= {*varying(panel)}
+    proposer = min(lacking, key=lambda member: len(lacking[member]))
+    own = {PAST, *(modality for modality, _ in used.keys() - lacking[proposer])}
+    if added := sorted({modality for modality, _ in lacking[proposer]} - own):
+        yield (
+            f"on real nodes, partners add {listed(added)} to the proposal of {proposer!r} with `ledgerfed "
+            "study propose --from`; `study approve` prints that command"
+        )
+    if unseen := sorted(used[key] for key in lacking[proposer] if key[0] in own):
+        yield (
+            f"on real nodes, the files of {proposer!r} do not give {listed(unseen)}; its proposal needs them "
+            "in `observed`, and in the `variables` of their modality"
+        )
 
 
 def usage(table: SeriesTable, basis: Basis, encodings: Sequence[Encoding]) -> Iterator[str]:

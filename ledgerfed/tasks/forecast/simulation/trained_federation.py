@@ -42,7 +42,7 @@ from ledgerfed.tasks.forecast.model.training.update import UpdateMaker
 from ledgerfed.tasks.forecast.model.tried import tried_columns
 from ledgerfed.tasks.forecast.simulation.backtest import Backtest, backtested, most_tested, places, windows
 from ledgerfed.tasks.forecast.simulation.comparison import Worth, against_rivals, gain_of
-from ledgerfed.tasks.forecast.simulation.covariates import Modalities, chosen_basis, usage
+from ledgerfed.tasks.forecast.simulation.covariates import Modalities, chosen_basis, node_needs, usage
 from ledgerfed.tasks.forecast.simulation.frames import Frames
 from ledgerfed.tasks.forecast.simulation.gains import (
     average_gain,
@@ -118,6 +118,7 @@ class Simulation:
         self._earlier: dict[int, Played] = {}
         self._played = self._play(h, workspace)
         self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
+        self.notes += tuple(node_needs(table, self._played.basis, self.member_of))
         self.notes += condensed(self._played.notes)
         self.notes += lighter_updates(self._played.decided, self._played.names.__getitem__)
         if self._rounds and not self._played.together:

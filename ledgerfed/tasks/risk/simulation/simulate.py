@@ -61,6 +61,7 @@ from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated,
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.kept_tables import KeptTables, stamps_of
+from ledgerfed.tasks.risk.simulation.node_needs import node_needs
 from ledgerfed.tasks.risk.simulation.random_members import ASSIGNED, with_random_members
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
@@ -192,6 +193,7 @@ def simulate_risk(
         *notes_of(found.encoded),
         *left_out,
         *_lacking(cohorts, basis, by_descent=secure is not None and secure.has_descent),
+        *node_needs(basis, found, members),
         *of_rounds,
         *map(str, changes),
         *caveats(secure or risk_configuration(NAME, basis, len(cohorts))),

@@ -47,6 +47,7 @@ from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.predict import doubts, require_round, traced
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.units import design_of
+from ledgerfed.tasks.risk.simulation.node_needs import node_needs
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -132,7 +133,7 @@ def simulate_risk_transformer(
     with shown.steps() as tell:
         played = _play(network, clients, rounds=rounds, byzantine=byzantine, options=round_options, tell=tell)
     warn(played.notes)
-    notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
+    notes = (*doubtful, *notes_of(read.encoded), *left_out, *node_needs(linear, read, members), *played.notes)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
     sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
     notes += (*finish_notes(played.finish), *caveats(played.run.config))
