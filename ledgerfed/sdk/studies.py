@@ -30,7 +30,13 @@ from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
-from ledgerfed.sdk.study_view import brief_section, differences_from, settings_lines, succession_lines
+from ledgerfed.sdk.study_view import (
+    about_added_modalities,
+    brief_section,
+    differences_from,
+    settings_lines,
+    succession_lines,
+)
 from ledgerfed.sdk.values import client_of, source_of
 from ledgerfed.store.study_folders import consortium_home
 
@@ -229,5 +235,11 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
         notes=(*notes, *(f"with {least} members, {line}" for line in caveats), mode, public),
         predecessor=predecessor,
         differences=changes,
-        in_short=(*succession_lines(predecessor, changes), *notes.of_table, mode, public),
+        in_short=(
+            *succession_lines(predecessor, changes),
+            *notes.of_table,
+            mode,
+            *about_added_modalities(words, changes),
+            public,
+        ),
     )

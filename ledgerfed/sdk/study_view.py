@@ -29,6 +29,7 @@ from ledgerfed.node.runtime.studies.wording import (
     root_settings,
     settings_in_words,
 )
+from ledgerfed.protocol.privacy import SECURE_SUM
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,6 +89,7 @@ class StudyView:
         yield f"{study.name}, in the words of {study.proposer}: {study.purpose}"
         yield from brief_section(self.brief)
         yield from succession_lines(study.predecessor, self.differences)
+        yield from about_added_modalities(self.settings, self.differences)
         yield from () if self.site is None else self.site.brief_lines()
 
     def _hashes(self) -> list[str]:
@@ -161,7 +163,8 @@ def settings_lines(
 ) -> Iterator[str]:
     """Yield settings in words, and their `changes` if they have a predecessor."""
     yield from section("Settings", (f"{subject}: {text}" for subject, text in for_people(settings).items()))
-    yield from succession_lines(predecessor, changes)
+    yield from succession_lines(predecessor, changes := [*changes])
+    yield from about_added_modalities(settings, changes)
 
 
 def brief_section(brief: Mapping[str, str]) -> list[str]:
@@ -173,6 +176,15 @@ def succession_lines(predecessor: str | None, changes: Iterable[str]) -> Iterato
     """Yield how a study differs from its predecessor, if it has one."""
     if predecessor is not None:
         yield from section(f"It succeeds {predecessor}, and", [*changes] or ["has the same settings"])
+
+
+def about_added_modalities(settings: Mapping[str, str], changes: Iterable[str]) -> Iterator[str]:
+    """Yield what secure aggregation does not hide in a successor whose members may differ in modalities."""
+    if settings.get("privacy") == SECURE_SUM and any(line.startswith("adds modality ") for line in changes):
+        yield (
+            "a modality's sums are only over the members that have it: if one has it, all read its figures, "
+            "and if two have it, each reads the other's"
+        )
 
 
 def section(title: str, lines: Iterable[str]) -> list[str]:

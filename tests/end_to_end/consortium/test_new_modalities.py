@@ -79,6 +79,7 @@ def test_the_printed_commands_lead_every_member_into_one_study(sites, members, m
 
     said = run_printed(refusal(sites, east, "outcomes.csv", modalities=VITALS), "--yes")
     assert "you have approved 'first-2'" in said
+    assert ("only over the members that have it" in said) == (mode is not OPEN)
     shown = called("study", "show", "first-2", "--dir", str(sites.home("north"))).out
     said = run_printed(shown.partition("with your earlier files")[0], "--yes")
     run_printed(said.partition("withdraws it")[0])
