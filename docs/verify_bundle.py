@@ -28,7 +28,7 @@ import zipfile
 from bisect import bisect_right
 from fractions import Fraction
 from functools import cache, lru_cache, reduce
-from itertools import accumulate, count, groupby, islice, pairwise, zip_longest
+from itertools import accumulate, combinations, count, groupby, islice, pairwise, zip_longest
 from math import frexp, isqrt, ldexp, log, prod, sqrt
 from operator import mul
 from pathlib import Path
@@ -639,7 +639,35 @@ def has_ridge(basis):
     return basis["ridge"].partition("e")[0].strip("0.") != ""  # "auto", or above 0
 
 
-def newton_step(config, manifest, openings, blobs):
+def offset_of(summaries, weights, usual):
+    """Return the change of the intercept at which all members expect their events; None if none is due."""
+    excess, is_due = [0] * 25, False
+    for index, weight in weights.items():
+        if said := summaries[index].get("calibration"):
+            events, shares, own = summaries[index]["events"], said["expected"], said["own_intercept"]
+            n, is_due = events + summaries[index]["non_events"], is_due or own
+            need(len(shares) == 25 and shares == sorted(shares), "a malformed calibration has weight")
+            factor, seen = (min(weight, usual[index]), events * ONE) if own else (weight, n * shares[12])
+            excess = [e + factor * (n * share - seen) for e, share in zip(excess, shares, strict=True)]
+    k = sum(value < 0 for value in excess)
+    back = ONE // 2 * excess[k] // (excess[k] - excess[k - 1]) if 0 < k < 25 else 0
+    return (min(k, 24) - 12) * ONE // 2 - back if is_due else None
+
+
+def check_calibration(turn, config, manifest, openings, summaries, weights):
+    offset = apart = None
+    if config["rules"] >= 9:
+        passed = [v["index"] for v in manifest["verdicts"] if v["reason"].startswith(("admitted", "V8"))]
+        usual = dict(zip(passed, usual_weights(passed, config, turn, openings)[-1], strict=True))
+        held = [{*range(len(config["basis"]["encodings"]))} - {*summaries[i]["absent"]} for i in weights]
+        pairs = combinations(sorted(set().union(*held)), 2)
+        apart = [[*pair] for pair in pairs if not any({*pair} <= own for own in held)]
+        offset = offset_of(summaries, weights, usual)
+    same("the offset of the fit", offset, manifest["fit"].get("offset"))
+    same("the modalities that are apart", apart, manifest["fit"].get("apart"))
+
+
+def newton_step(turn, config, manifest, openings, blobs):
     """Return the model and the fit that the weights and the ridge of a manifest make of the updates."""
     admitted = {v["index"]: v["weight"] for v in manifest["verdicts"] if v["reason"] == "admitted"}
     steps = {index: read_step(blobs[openings[index]["update_hash"]]) for index in admitted}
@@ -659,6 +687,7 @@ def newton_step(config, manifest, openings, blobs):
     is_allowed = config["rules"] >= 8 and 0 < config["basis"]["limit"] < limit <= 64
     need(is_allowed or not limit, f"an update with the limit {limit} has weight")
     same("the limit of the fit", limit, fit.get("limit", 0))
+    check_calibration(turn, config, manifest, openings, {i: steps[i][0] for i in weights}, weights)
     return model_hash(config, len(weights), theta, precision), fit | {
         "step": min(size, (1 << 53) - 1),
         "converged": contributors > 0 and size <= ONE // (100 if is_penalised else 10_000),
@@ -876,6 +905,18 @@ def weighted_median(values, weights):
     return next(value for (value, _), part in zip(pairs, below, strict=True) if 2 * part >= sum(weights))
 
 
+def usual_size(config, cases):
+    """Return the size that the radii of a risk model's next secure sum are made for."""
+
+    def reached(sizes):
+        return sorted(sizes)[-1 - max(1, (len(sizes) - 1) // 3) :][0]
+
+    if config["rules"] < 7:
+        return sorted(cases)[(len(cases) - 1) // 2]
+    stated = config["privacy"]["rows"] if config["rules"] >= 9 else 0
+    return max(reached(cases), min(3 * stated // 2, reached([n for n in cases if 4 * n >= stated] or [0])))
+
+
 def trainer_reputation(row):
     return (row[0] + ONE << 16) // (row[0] + row[1] + 4 * ONE)
 
@@ -892,8 +933,8 @@ def full_weights(cases, heard, usual):
     ]
 
 
-def scores_among(authors, config, turn, openings, blobs):
-    """Return what computes the scores of these members' steps, shaken by a relative size."""
+def usual_weights(authors, config, turn, openings):
+    """Return these members' reputations, influences, cases and usual weights."""
     rows = [turn["reputations"][i] if i < len(turn["reputations"]) else [0, 0] for i in authors]
     good = [max(0, min(ONE, (20 * trainer_reputation(row) - 5 * ONE) // 3)) for row in rows]
     heard = [share * min(ONE, row[0] // GROWTH) >> 16 for share, row in zip(good, rows, strict=True)]
@@ -904,6 +945,12 @@ def scores_among(authors, config, turn, openings, blobs):
     cases = [openings[i]["n_samples"] for i in authors]
     cap = config["gates"]["sample_cap"] * weighted_median(cases, heard)
     usual = [min(ONE, cap // n) * vote >> 16 for n, vote in zip(cases, heard, strict=True)]
+    return rows, heard, cases, usual
+
+
+def scores_among(authors, config, turn, openings, blobs):
+    """Return what computes the scores of these members' steps, shaken by a relative size."""
+    rows, heard, cases, usual = usual_weights(authors, config, turn, openings)
     caps = [weight * ONE // max(1, vote) for weight, vote in zip(usual, heard, strict=True)]
     weights = [usual, full_weights(cases, heard, usual), caps] if config["rules"] >= 7 else [usual]
     prior, *sizes = each(lambda value: value / ONE, weights)
@@ -1696,8 +1743,7 @@ def risk_task(config, base):
             "events": min(LARGEST, fit["events"] + min(sum(cases), max(0, total[-1]))),
             "design_effect": min(1024 * ONE, max(ONE, effect)),
         }
-        usual = members - 1 - max(1, (members - 1) // 3) if config["rules"] >= 7 else (members - 1) // 2
-        state = [min(LARGEST, weight * kept // ONE + added), min(1 << 30, max(1, sorted(cases)[usual]))]
+        state = [min(LARGEST, weight * kept // ONE + added), min(1 << 30, max(1, usual_size(config, cases)))]
         return model_hash(config, members, theta, upper), found, {"state": state}
 
     return [(d, RADIUS), (size, RADIUS), *[(1, RADIUS)] * 4], advance
@@ -2045,7 +2091,7 @@ class Descent:
         intercepts = [(value << self.config["theta_scale"]) // (members * ONE) for value in total[p:-1]]
         curvature, effect, *of_columns = (sorted(column)[(members - 1) // 2] for column in turned(votes))
         fit = fit | {
-            "usual": min(1 << 19, sorted(fit["cases"], reverse=True)[max(1, (members - 1) // 3)]),
+            "usual": min(1 << 19, usual_size(self.config, fit["cases"])),
             "curvature": curvature,
             "design_effect": effect,
             "weight": self.held(32 * self.parts * (total[-1] + (members << 24)) // members),
@@ -3528,7 +3574,7 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
         model, fit = turn["network"].advance(config, manifest, openings, blobs), None
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
     elif config["exchange"] == "newton":
-        model, fit = newton_step(config, manifest, openings, blobs)
+        model, fit = newton_step(turn, config, manifest, openings, blobs)
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
     else:
         weights = {verdict["index"]: verdict["weight"] for verdict in verdicts if verdict["weight"]}

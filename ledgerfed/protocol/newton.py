@@ -24,12 +24,19 @@ MAX_RIDGE: Final = 1 << 46
 MAX_BINS: Final = 10
 MAX_DESIGN_EFFECT: Final = 1024 * ONE
 WEIGHTED_FIGURES: Final = ("brier", "local_brier", "concordance", "local_concordance")
+OFFSETS: Final = range(-6 * ONE, 6 * ONE + 1, ONE // 2)
+"""The changes of the intercept, Q16, at which a member declares the events that it expects."""
+OWN_INTERCEPT: Final = "own_intercept"
+"""The measure of a verdict whose update was made beside an intercept of its author's."""
+_LATER_IN_SUMMARY: Final = ("marks", "limit", "calibration")
+_LATER_IN_FIT: Final = ("information", "limit", "offset", "apart")
 _HEADER: Final = struct.Struct("<4sH")
 _Count = Annotated[int, 0, MAX_SAMPLES]
 _Share = Annotated[int, 0, ONE]
 _Loss = Annotated[int, 0, 64 * ONE]
 _Ridge = Annotated[int, 0, MAX_RIDGE]
 _Limit = Annotated[int, 1, WIDEST_LIMIT]
+_Offset = Annotated[int, OFFSETS[0], OFFSETS[-1]]
 _DesignEffect = Annotated[int, ONE, MAX_DESIGN_EFFECT]
 
 
@@ -83,13 +90,30 @@ class Validation(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Calibration(Record):
+    """The events a case, Q16, that are `expected` of a member under the base model at each of the OFFSETS.
+
+    With an `own_intercept`, its step says next to nothing about the common one.
+    """
+
+    expected: tuple[_Share, ...]
+    own_intercept: bool
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if len(self.expected) != len(OFFSETS) or [*self.expected] != sorted(self.expected):
+            raise InvalidValueError(f"expected is {len(OFFSETS)} rising numbers, got {self.expected!r:.80}")
+
+
+@dataclass(frozen=True, slots=True)
 class Summary(Document):
     """What a member declares beside its information.
 
     `ridge` is its vote on each group's penalty, and `design_effect` by how much cases of one patient or
     machine inflate variances, both Q16. `absent` are the positions of the modalities that it lacks.
     `validation` is None in the first round. `marks` has one for each column, from rules 7 on. From rules 8
-    on, a member that cuts its columns at a wider `limit` than the basis's declares it.
+    on, a member that cuts its columns at a wider `limit` than the basis's declares it. From rules 9 on,
+    there is a `calibration` after the first round of a fit with a ridge or with site intercepts.
     """
 
     events: _Count = 0
@@ -100,15 +124,16 @@ class Summary(Document):
     validation: Validation | None = None
     marks: tuple[Mark, ...] | None = None
     limit: _Limit | None = None
+    calibration: Calibration | None = None
 
     def document(self) -> Any:
-        """Return the JSON object; it has the keys `marks` and `limit` only if they are set."""
-        return without_unset(Document.document(self), ("marks", "limit"))
+        """Return the JSON object; it has the keys of later rules only if they are set."""
+        return without_unset(Document.document(self), _LATER_IN_SUMMARY)
 
     @classmethod
     def from_document(cls, document: object) -> Summary:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, ("marks", "limit")))
+        return cls.completed(document, **unset(document, _LATER_IN_SUMMARY))
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,6 +162,9 @@ class Fit(Record):
 
     A model without a precision has its `information` about the common intercept instead, Q16. `limit` is
     the widest at which its members have cut their columns, if that is not the basis's.
+
+    Open rounds under rules 9 say which pairs of modalities are `apart`, and may have an `offset` to the global
+    model's intercept, Q16 (`consensus.newton.calibration`).
     """
 
     ridge: tuple[_Ridge, ...]
@@ -147,15 +175,17 @@ class Fit(Record):
     design_effect: _DesignEffect = ONE
     information: int | None = None
     limit: _Limit | None = None
+    offset: _Offset | None = None
+    apart: tuple[tuple[int, ...], ...] | None = None
 
     def document(self) -> Any:
-        """Return the JSON object; it has the keys `information` and `limit` only if they are set."""
-        return without_unset(Record.document(self), ("information", "limit"))
+        """Return the JSON object; it has the keys of later rules only if they are set."""
+        return without_unset(Record.document(self), _LATER_IN_FIT)
 
     @classmethod
     def from_document(cls, document: object) -> Fit:
         """Read the JSON object; InvalidValueError: it is malformed."""
-        return cls.completed(document, **unset(document, ("information", "limit")))
+        return cls.completed(document, **unset(document, _LATER_IN_FIT))
 
 
 def encode_newton(update: NewtonUpdate) -> bytes:

@@ -27,7 +27,9 @@ from ledgerfed.audit.results.estimable import (
 from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.newton import OWN_INTERCEPT
 from ledgerfed.protocol.risk_basis import AUTO, regime_in_words
+from ledgerfed.protocol.score import ONE
 
 Name = Callable[[int], str]
 """Returns what a sentence calls the member with a registry index."""
@@ -56,6 +58,8 @@ def notes_on(found: Defences, name: Name = by_index) -> list[str]:
     lines = (
         *map(Grave, (*_unfinished(found), *_left_out(found, name))),
         *of_weights(found, name),
+        *_own_intercepts(found, name),
+        *_apart(found),
         *_masked(found),
         *map(Grave, _separation(found)),
         *map(str if found.basis.is_penalised else Grave, _collinear(found)),
@@ -95,6 +99,27 @@ def _unfinished(found: Defences) -> Iterator[str]:
         state = "not all planned sums are in" if found.is_hidden else "the fit has not converged"
         remedy = "" if found.is_hidden else "; if it never does, choose a larger `ridge`"
         yield f"{state} by round {found.manifest.round}, so risks and odds ratios are not final{remedy}"
+
+
+def _own_intercepts(found: Defences, name: Name) -> Iterator[str]:
+    if found.fit.offset is None:
+        return
+    own = (v.index for v in found.manifest.verdicts if v.weight and OWN_INTERCEPT in dict(v.measures))
+    each = (f"{name(node)} ({_rate([found.members[node]])} events)" for node in own)
+    yield (
+        f"a site intercept, and not the common one, was fitted for {_few(each)}. The global model's log odds "
+        f"are moved by {found.fit.offset / ONE:+.2f}, so that its mean risk fits all members' event rate; "
+        "check that these rates are plausible"
+    )
+
+
+def _apart(found: Defences) -> Iterator[str]:
+    if found.fit.apart:
+        pairs = (" with ".join(repr(found.basis.modalities[m]) for m in pair) for pair in found.fit.apart)
+        yield (
+            f"no member has {_few(pairs, ' or ')}: their odds ratios are not adjusted for each other, and the "
+            "risk of a case with both comes with a doubt"
+        )
 
 
 def _unknown(found: Defences) -> Iterator[str]:

@@ -103,6 +103,7 @@ def odds_ratios(
     covariance, known = _covariance(model, fit, own)
     natural = _to_natural_units(basis)
     coefficients = natural @ np.ldexp(model.theta.values, -model.theta.scale)
+    coefficients[-1] += (fit.offset or 0) / ONE
     errors = np.sqrt(abs(np.einsum("ij,ij->i", natural @ covariance, natural)))
     errors[~known] = nan
     named = [(c.modality, c.label, _per(c), fit.ridge[c.group] / ONE) for c in basis.columns]

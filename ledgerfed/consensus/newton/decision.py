@@ -31,6 +31,7 @@ from ledgerfed.consensus.aggregation.information import (
     precision_triangle,
     solve,
 )
+from ledgerfed.consensus.newton.calibration import apart_among, offset_of
 from ledgerfed.consensus.newton.gates import step_of
 from ledgerfed.consensus.newton.sizes import sizes
 from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput
@@ -53,7 +54,8 @@ LENIENCE: Final = 8
 def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights: ScorerWeights) -> Decision:
     """Return the verdicts and the new model; RoundAbortedError: too few updates count."""
     survivors = [c for c in candidates if c.reason is None]
-    earned = {index: size.full for index, size in sizes(given, survivors).items()}
+    sized = sizes(given, survivors)
+    earned = {index: size.full for index, size in sized.items()}
     verdicts = tuple(_judge(given, c, earned, scorer_weights) for c in candidates)
     voters = [c for c in candidates if verdicts[c.index].admitted and earned[c.index]]
     require_enough(given, given.enough_updates.count(c.index for c in voters))
@@ -76,6 +78,12 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         design_effect=design_effect,
         limit=max((summary.limit for _, summary, _ in weighed if summary.limit), default=None),
     )
+    if given.rules.fits_unlike_members:
+        said = [
+            (step_of(candidates[v.index])[1], v.weight, sized[v.index].usual) for v in verdicts if v.weight
+        ]
+        apart = apart_among([summary for summary, _, _ in said], len(basis.encodings))
+        fit = replace(fit, offset=offset_of(said), apart=apart)
     lenience = ONE if given.rules.counts_large_sites else LENIENCE
     qualities = {v.index: max(0, min(ONE, lenience * (v.score or 0))) for v in verdicts if v.admitted}
     if given.is_pair(survivors):

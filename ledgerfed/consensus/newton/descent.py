@@ -38,7 +38,7 @@ from ledgerfed.consensus.newton.gradient_steps import (
     ridge_of,
     weight_within,
 )
-from ledgerfed.consensus.newton.sums import usual_size
+from ledgerfed.consensus.newton.sums import usual_in
 from ledgerfed.consensus.newton.whitening import WHOLE, sketch_block, whitened
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.descent import AGREEMENT, WEIGHT_BITS, Descent, Stage
@@ -182,7 +182,7 @@ def _started(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Desce
         descent,
         members=opened.roster,
         cases=opened.cases,
-        usual=min(MOST_CASES, usual_size(opened.cases)),
+        usual=min(MOST_CASES, usual_in(before, opened.cases)),
         curvature=lower_median(curvatures),
         design_effect=lower_median(effects),
         weight=weight_within(basis, weight // (2 * members * HALF_WEIGHT)),

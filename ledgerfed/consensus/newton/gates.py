@@ -27,7 +27,7 @@ from ledgerfed.protocol.configuration import FederationConfig, Gates
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import NewtonUpdate, Summary
+from ledgerfed.protocol.newton import OWN_INTERCEPT, NewtonUpdate, Summary
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import AnyUpdate
@@ -48,11 +48,13 @@ def step_of(candidate: Candidate) -> tuple[ExactInformation, Summary]:
 
 
 def check_form(config: FederationConfig, update: AnyUpdate) -> Reason | None:
-    """Return UNDECODABLE for a step with marks, or a limit, that the rules do not allow (gate V4)."""
+    """Return UNDECODABLE for a step with a key, or a limit, that the rules do not allow (gate V4)."""
     if not isinstance(update, NewtonUpdate):
         return None
     summary, rules = update.summary, rules_of(config)
     if summary.marks is not None and not rules.marks_columns:
+        return Reason.UNDECODABLE
+    if summary.calibration is not None and not rules.fits_unlike_members:
         return Reason.UNDECODABLE
     is_wider = 0 < read_risk_basis(config.basis).limit < (summary.limit or 0)
     if summary.limit is not None and not (is_wider and rules.fits_unlike_columns):
@@ -66,6 +68,8 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
     basis = read_risk_basis(config.basis).cut_at(summary.limit)
     cases = information.update.n_samples
     counts = {"events": summary.events, "samples": cases}
+    if summary.calibration and summary.calibration.own_intercept:
+        counts[OWN_INTERCEPT] = 1
     if min(summary.events, summary.non_events) < basis.min_events:
         return replace(candidate, reason=Reason.TOO_FEW_EVENTS, measures=measured(counts))
     if summary.events + summary.non_events != cases or not _fits(summary, basis):

@@ -6,7 +6,7 @@ model by that precision, as in a recursive maximum likelihood fit. Rules:
   events. The residual is the gradient of the common intercept: in a narrow block of its own, since a poisoner
   could else spend the whole radius on it. Weight and design effect span their blocks from zero upwards;
 - the radii are made for the `usual_size` of the batches that the members of the last sum declared; before
-  rules 7, for their median;
+  rules 7, for their median. From rules 9 on, tiny members do not lower it (`usual_in`);
 - a matrix that would take an update beyond MOST_NUMBERS is sketched;
 - in the first batch, a member takes the gradient at its own event rate, and information and residual at a
   risk of one half. The opened residual gives the common event rate, from which the first step starts;
@@ -17,7 +17,7 @@ model by that precision, as in a recursive maximum likelihood fit. Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from math import isqrt
@@ -57,6 +57,8 @@ KEPT: Final = ONE // 2
 """The second sum keeps this share of the first batch, which was taken far from the final model."""
 RAREST: Final = UNIT // 256
 """The first batch is moved to an event rate of at least this; the next steps go the rest of the way."""
+TINY: Final = 4
+"""A member is tiny if the size that the configuration states is more than so many times its own."""
 MOST_EVENTS: Final = 1 << 24
 MOST_ROWS: Final = 1 << 30
 
@@ -107,6 +109,20 @@ def usual_size(sizes: Iterable[int]) -> int:
     """
     ascending = sorted(sizes)
     return ascending[max(0, len(ascending) - 1 - max(1, faults_among(len(ascending))))]
+
+
+def usual_in(before: BatchStart, sizes: Sequence[int]) -> int:
+    """Return the size that the next radii are made for, after a sum of members with these sizes.
+
+    From rules 9 on, it is at least the usual size of those that are not tiny. Liars may be many among them,
+    so that counts only up to 1.5 times the stated size, which is rounded to a power of two.
+    """
+    rules, stated = rules_of(before.config), before.privacy.rows
+    if not rules.counts_large_sites:
+        return lower_median(sizes)
+    others = [size for size in sizes if TINY * size >= stated]
+    least = min(3 * stated // 2, usual_size(others)) if others and rules.fits_unlike_members else 0
+    return max(least, usual_size(sizes))
 
 
 def batches_in(before: BatchStart) -> int:
@@ -169,8 +185,7 @@ def advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
         events=min(MAX_NUMBER, events),
         design_effect=min(MAX_DESIGN_EFFECT, max(ONE, effect)),
     )
-    counts_large_sites = rules_of(before.config).counts_large_sites
-    rows = usual_size(opened.cases) if counts_large_sites else lower_median(opened.cases)
+    rows = usual_in(before, opened.cases)
     state = min(MAX_NUMBER, plan.weight * kept // ONE + weight), min(MOST_ROWS, max(1, rows))
     return BatchResult(model, before.sums.totals, state, fit)
 

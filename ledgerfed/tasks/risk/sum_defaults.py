@@ -21,6 +21,7 @@ from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.quorum import Threshold
+from ledgerfed.protocol.versions import rules_of
 
 STEPS: Final = 16
 SPARE: Final = 4
@@ -47,7 +48,8 @@ def with_risk_sums(
     smallest = min(sorted(units)[-config.min_updates :])
     has_totals = usual.shared_units and smallest >= SPARE * min_cases
     if wanted.batches is None and by_descent:
-        privacy = SecureSum(batches=1, rows=1, min_cases=min_cases, shared_units=has_totals, steps=STEPS)
+        rows = usual.rows * usual.batches if rules_of(config).fits_unlike_members else 1
+        privacy = SecureSum(batches=1, rows=rows, min_cases=min_cases, shared_units=has_totals, steps=STEPS)
         return replace(config, privacy=privacy)
     batches = wanted.batches or max(1, min(usual.batches, smallest // min_cases - has_totals))
     rows = usual.rows * usual.batches // batches

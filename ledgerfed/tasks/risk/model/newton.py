@@ -8,9 +8,12 @@ from typing import Final
 import numpy as np
 from scipy.linalg import solve_triangular
 
+from ledgerfed.data.metrics import expit
 from ledgerfed.data.regression import Information
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.newton import OFFSETS, Calibration
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows
 from ledgerfed.tasks.risk.model.shared_model import JITTER, Step
 
@@ -35,6 +38,18 @@ def site_intercept(rows: RiskRows, basis: RiskBasis, theta: Floats, units: int) 
         found, precision = rows.offset(log_odds, INTERCEPT_RIDGE)
         variance = max(0.0, found**2 - 1 - 9 / min(precision, units)) if basis.is_penalised else 0.0
     return (rows.offset(log_odds, 1 / variance)[0], variance) if variance else (0.0, 0.0)
+
+
+def calibration_of(rows: RiskRows, basis: RiskBasis, theta: Floats, units: int) -> Calibration | None:
+    """Return the events that `theta` expects of the rows; None if no member may have its own intercept."""
+    if not basis.is_penalised and not basis.site_intercepts:
+        return None
+    log_odds = rows.log_odds(theta)
+    expected = (float((rows.at_risk * expit(log_odds + offset / ONE)).sum(1).mean()) for offset in OFFSETS)
+    return Calibration(
+        tuple(round(ONE * min(1.0, share)) for share in expected),
+        own_intercept=bool(site_intercept(rows, basis, theta, units)[1]),
+    )
 
 
 def newton_step(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
@@ -40,10 +40,11 @@ from ledgerfed.tasks.risk.model.likelihood import intercepts, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.one_table import as_asked
 from ledgerfed.tasks.risk.model.other_units import in_wrong_units, levels, questions
+from ledgerfed.tasks.risk.model.overlap import Overlap
 from ledgerfed.tasks.risk.model.own_information import FEWEST_CASES, as_member_sees
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.reasons import reasons
-from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
+from ledgerfed.tasks.risk.model.shared_model import SharedModel, global_theta, in_floats
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.since_entry import OwnLog, shown_since_entry, with_entry
 from ledgerfed.tasks.risk.model.units import Design, design_of, modality_of_columns
@@ -87,6 +88,7 @@ class Predictor:
     confirmed: tuple[Confirmed, ...] = ()
     local: LocalFit | None = None
     own_covariance: Floats | None = None
+    overlap: Overlap = field(default_factory=Overlap)
 
     @classmethod
     def of(
@@ -107,7 +109,15 @@ class Predictor:
             shared = in_floats(model)
             certified = effect * shared.covariance if has_precision else None
             confirmed = () if own is None else own.confirmed
-            return cls(basis, shared, shared.theta, np.zeros(basis.width), certified, confirmed=confirmed)
+            return cls(
+                basis,
+                shared,
+                global_theta(model, fit),
+                np.zeros(basis.width),
+                certified,
+                confirmed=confirmed,
+                overlap=Overlap.of(fit),
+            )
         shared = as_member_sees(basis, model, fit, own)
         local = local or own_model(own, basis)
         rows = own.rows(basis, local.columns(own.design))
@@ -129,6 +139,7 @@ class Predictor:
             confirmed=own.confirmed,
             local=local,
             own_covariance=share**2 * effect * inverse,
+            overlap=Overlap.of(fit, [own]),
         )
 
     @property
@@ -198,6 +209,7 @@ class Predictor:
             },
             "reasons": reasons(basis, encoded, design, terms),
             **checked,
+            "doubts": self.overlap.doubts(basis, design, checked["doubts"]),
             **shown_since_entry(basis, since_entry, cases),
         }
 
@@ -230,7 +242,8 @@ class Predictor:
         """
         features, theta = len(self.basis.columns), self.shared_part + self.own_part
         own = design.X if self.local is None else self.local.columns(design)
-        terms = design.X * self.shared_part[:features] + own * self.own_part[:features]
+        counted = design.X * self.overlap.factors(self.basis, design)
+        terms = counted * self.shared_part[:features] + own * self.own_part[:features]
         baseline = np.full(len(design.X), theta[-1])
         for pattern in patterns(design, self.basis, self.shared.cross_products):
             filled, known = (

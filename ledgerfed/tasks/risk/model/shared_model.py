@@ -13,8 +13,20 @@ from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.regression import model_to_precision, model_to_theta
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.score import ONE
 
-__all__ = ["JITTER", "SharedModel", "Step", "along", "in_floats", "penalty_matrix", "solved", "total"]
+__all__ = [
+    "JITTER",
+    "SharedModel",
+    "Step",
+    "along",
+    "global_theta",
+    "in_floats",
+    "penalty_matrix",
+    "solved",
+    "total",
+]
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,3 +65,10 @@ def total(steps: Sequence[Step]) -> Step:
 def in_floats(model: GlobalModel) -> SharedModel:
     """Return a certified model in floats; cached, since every member of a simulation asks."""
     return SharedModel(model_to_theta(model), model_to_precision(model))
+
+
+def global_theta(model: GlobalModel, fit: Fit) -> Floats:
+    """Return the coefficients [d] for a case of no particular member: the intercept has the fit's offset."""
+    theta = in_floats(model).theta.copy()
+    theta[-1] += (fit.offset or 0) / ONE
+    return theta

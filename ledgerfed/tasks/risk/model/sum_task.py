@@ -33,9 +33,10 @@ from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.node.training.task import Awaited
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.tasks.risk.model.baseline import first_residuals
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.imputation import completed
+from ledgerfed.tasks.risk.model.imputation import completed, completed_alone
 from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.row_identity import with_corrections
 from ledgerfed.tasks.risk.model.shared_model import in_floats
@@ -107,7 +108,10 @@ class RiskSums:
 def update_of(batch: Cohort, basis: RiskBasis, before: BatchStart) -> tuple[int, ...]:
     """Return the numbers that a batch adds to the next sum; they follow from its cases alone."""
     plan, shared, limit = plan_of(before), in_floats(before.base), basis.limit or np.inf
-    rows = batch.rows(basis, np.clip(completed(batch.design, basis, shared.precision), -limit, limit))
+    if rules_of(before.config).fits_unlike_members:
+        rows = batch.rows(basis, completed_alone(batch.design, basis))
+    else:
+        rows = batch.rows(basis, np.clip(completed(batch.design, basis, shared.precision), -limit, limit))
     whitening = _whitening(plan)
     if plan.weight:
         step, along = newton_step(rows, basis, shared.theta, batch.units), whitening.metric[-1]

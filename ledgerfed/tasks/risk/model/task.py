@@ -11,6 +11,7 @@ import numpy as np
 
 from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.data.regression import family_tag, quantise
+from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.training.task import RoundStart
 from ledgerfed.protocol.configuration import FederationConfig
@@ -24,10 +25,10 @@ from ledgerfed.tasks.risk.model.baseline import shown_terms
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.column_marks import column_marks
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.imputation import completed
+from ledgerfed.tasks.risk.model.imputation import Donor, absent_from, completed, completed_from
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.masking import masked
-from ledgerfed.tasks.risk.model.newton import newton_step, square_root
+from ledgerfed.tasks.risk.model.newton import calibration_of, newton_step, square_root
 from ledgerfed.tasks.risk.model.own_limit import widened
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.ridge import choose_ridge, first_ridge
@@ -38,7 +39,7 @@ from ledgerfed.tasks.risk.model.validation import design_effect, validation
 
 FAMILY: Final = "logistic"
 MANY_CASES: Final = 10_000
-"""From so many cases on, the rounding of 12-bit mantissas would no longer vanish beside a standard error."""
+"""Before rules 9, fewer cases are sent with 12-bit mantissas, whose rounding can keep a fit from converging."""
 MOST_ROUNDS: Final = 30
 """After so many rounds on the same cases, a fit that has not converged is left as it is."""
 
@@ -65,31 +66,34 @@ class RiskTask:
     def update(self, start: RoundStart) -> Update:
         """Return the Newton step about the base model; InvalidValueError: it would disclose too few cases."""
         cohort, basis = self._sendable(), self.basis
-        shared, limit = in_floats(start.base), basis.limit or np.inf
-        rows = cohort.rows(basis, np.clip(completed(self._masked, basis, shared.precision), -limit, limit))
-        effect, checked = ONE, None
+        shared, rules = in_floats(start.base), rules_of(start.config)
+        rows = cohort.rows(basis, self._completed(start))
+        effect, checked, calibration = ONE, None, None
         if start.base.contributors:
             effect = design_effect(cohort, rows, shared)
             mixed = blend(cohort, basis, shared, self.local, weight_in(start.last, start.index), effect / ONE)
             checked = validation(cohort, basis, mixed.held_out, self.local)
+            if rules.fits_unlike_members:
+                calibration = calibration_of(rows, basis, shared.theta, cohort.units)
         about = shared.theta if start.base.contributors else None
         step = newton_step(rows, basis, about, cohort.units, shown_terms(rows, cohort.unit, basis))
+        is_coarse = not rules.fits_unlike_members and basis.is_penalised and len(cohort) < MANY_CASES
         information = quantise(
             square_root(step, len(cohort)),
             schema=start.config.schema,
             base_model=start.base.hash(),
             family=family_tag(FAMILY),
-            bits=BITS_MIN if basis.is_penalised and len(cohort) < MANY_CASES else BITS_MAX,
+            bits=BITS_MIN if is_coarse else BITS_MAX,
         )
-        absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
-        cap = start.config.gates.sample_cap / ONE if rules_of(start.config).counts_large_sites else np.inf
+        absent = tuple(sorted(absent_from(self._masked)))
+        cap = start.config.gates.sample_cap / ONE if rules.counts_large_sites else np.inf
         vote = _ridge_vote(
             read_risk_basis(start.config.basis), start.history, start.last, start.round - start.fit_began, cap
         )
-        marks = self._marks if rules_of(start.config).marks_columns else None
+        marks = self._marks if rules.marks_columns else None
         wider = basis.limit if basis.limit > read_risk_basis(start.config.basis).limit else None
         counts = cohort.events, len(cohort) - cohort.events
-        summary = Summary(*counts, vote, effect, absent, checked, marks, wider)
+        summary = Summary(*counts, vote, effect, absent, checked, marks, wider, calibration)
         return NewtonUpdate.of(information, summary)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
@@ -112,6 +116,14 @@ class RiskTask:
             self._masked, self._sendable().rows(self.basis), self.basis, self.basis.min_events
         )
 
+    def _completed(self, start: RoundStart) -> Floats:
+        design, basis, limit = self._masked, self.basis, self.basis.limit or np.inf
+        if not rules_of(start.config).fits_unlike_members:
+            return np.clip(completed(design, basis, in_floats(start.base).precision), -limit, limit)
+        return completed_from(
+            design, basis, _donors(start.history, start.last) if absent_from(design) else ()
+        )
+
     def _sendable(self) -> Cohort:
         if self.cohort is None:
             raise InvalidValueError("this member has no cases that it may send")
@@ -123,6 +135,27 @@ class RiskTask:
 def weight_in(manifest: Manifest | None, index: int) -> float:
     """Return the weight that a member's update had in a round's model, from 0 to 1."""
     return manifest.verdicts[index].weight / ONE if manifest and index < len(manifest.verdicts) else 0.0
+
+
+def _last_steps(history: tuple[PastUpdate, ...], last: Manifest) -> list[tuple[Update, float]]:
+    """Return the updates that had weight in the last round, each with that weight."""
+    weighed = ((past.update, weight_in(last, past.index)) for past in history if past.round == last.round)
+    return [(update, weight) for update, weight in weighed if weight and isinstance(update, Update)]
+
+
+@lru_cache(maxsize=1)
+def _donors(history: tuple[PastUpdate, ...], last: Manifest | None) -> list[Donor]:
+    """Return what the last round's steps can fill in from; cached, as all members ask alike."""
+    return [
+        Donor(
+            Step.of(one).information,
+            frozenset(one.summary.absent),
+            one.summary.events / one.n_samples,
+            weight,
+        )
+        for one, weight in (_last_steps(history, last) if last else ())
+        if isinstance(one, NewtonUpdate)
+    ]
 
 
 @lru_cache(maxsize=1)
@@ -137,8 +170,7 @@ def _ridge_vote(
     if last is None or last.fit is None:
         ridge = first_ridge(basis)
     else:
-        weighed = ((past.update, weight_in(last, past.index)) for past in history if past.round == last.round)
-        sent = [(update, weight) for update, weight in weighed if weight and isinstance(update, Update)]
+        sent = _last_steps(history, last)
         most = cap * median_low([update.n_samples for update, _ in sent] or [1])
         steps = [Step.of(update, min(weight, most / update.n_samples)) for update, weight in sent]
         ridge = choose_ridge(

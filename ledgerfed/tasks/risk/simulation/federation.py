@@ -24,11 +24,12 @@ from ledgerfed.tasks.risk.model.baseline import intercept_terms
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.descent_task import DescentSums
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.imputation import completed
+from ledgerfed.tasks.risk.model.imputation import Donor, absent_from, completed, completed_from
 from ledgerfed.tasks.risk.model.likelihood import RiskRows, risk_of
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.newton import newton_step
 from ledgerfed.tasks.risk.model.noise_task import NoisySums
+from ledgerfed.tasks.risk.model.overlap import Overlap
 from ledgerfed.tasks.risk.model.own_information import own_covariance
 from ledgerfed.tasks.risk.model.own_weight import own_weight
 from ledgerfed.tasks.risk.model.predict import Predictor, require_round
@@ -144,7 +145,8 @@ class RiskFederation:
         if member not in self._predictors:
             shared = partial(Predictor.of, self.basis, self.rounds.model, self.rounds.fit)
             if member is None:
-                self._predictors[member] = self._with_intervals(shared())
+                overlap = Overlap.of(self.rounds.fit, self.cohorts.values())
+                self._predictors[member] = replace(self._with_intervals(shared()), overlap=overlap)
             else:
                 privacy = self.secure.privacy if self.secure else None
                 weight = own_weight(self.rounds.decided[::-1], [*self.cohorts].index(member), privacy)
@@ -169,7 +171,8 @@ class RiskFederation:
         def linear(X: Floats, theta: Floats) -> Floats:
             return risk_of(RiskRows.of(X, np.zeros(cases), np.ones(cases), parts, terms).log_odds(theta))
 
-        central = linear(completed(design, self.basis, pooled.precision), pooled.theta)
+        factors = Overlap.of(self.rounds.fit).factors(self.basis, design)
+        central = linear(factors * completed(design, self.basis, pooled.precision), pooled.theta)
         return np.array(
             [
                 linear(local.columns(design), local.theta),
@@ -197,11 +200,17 @@ class RiskFederation:
         effect = self.rounds.fit.design_effect / ONE
         model = SharedModel(np.zeros(basis.width), np.eye(basis.width))
         theta = None
+        cohorts = self.cohorts.values()
+        donors: list[Donor] = []
         for done in range(MOST_ROUNDS):
-            rows = (c.rows(basis, completed(c.design, basis, model.precision)) for c in self.cohorts.values())
+            rows = (c.rows(basis, completed_from(c.design, basis, donors)) for c in cohorts)
             steps = [
                 newton_step(own, basis, theta, units=1) for own in rows
             ]  # one unit: no intercept of its own
+            donors = [
+                Donor(step.information, absent_from(own.design), (own.events + 1) / (len(own) + 2))
+                for step, own in zip(steps, cohorts, strict=True)
+            ]
             ridge = choose_ridge(steps, basis, ridge, effect, done)
             whole = total(steps)
             precision = whole.information + penalty_matrix(basis, ridge)

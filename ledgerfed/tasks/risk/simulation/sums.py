@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import accumulate
 from pathlib import Path
 
-from ledgerfed.consensus.newton.sums import KEPT, batches_in, plan_of, usual_size
+from ledgerfed.consensus.newton.sums import KEPT, TINY, batches_in, plan_of, usual_size
 from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
@@ -72,12 +74,20 @@ class Hidden:
         units = [cohort.units for cohort in cohorts.values()]
         config = risk_configuration(NAME, basis, len(cohorts))
         events = sum(min(cohort.events, len(cohort) - cohort.events) for cohort in cohorts.values())
-        cases = usual_size(map(len, cohorts.values()))
-        usual = risk_privacy(basis, cases, usual_size(units), self.batches, events=events)
+        ordinary = _ordinary([*cohorts.values()])
+        cases, patients = usual_size(map(len, ordinary)), usual_size(one.units for one in ordinary)
+        usual = risk_privacy(basis, cases, patients, self.batches, events=events)
         if self.noise is None:
             wanted = SecureSettings(batches=self.batches)
             return with_risk_sums(config, wanted, usual, units, by_descent=not self.one_pass)
         return with_noise(SecureSettings().applied(config, usual), self.noise, len(cohorts))
+
+
+def _ordinary(cohorts: Sequence[Cohort]) -> list[Cohort]:
+    """Return the cohorts that are not tiny beside the one that the median case belongs to."""
+    sizes = sorted(map(len, cohorts))
+    middle = sizes[bisect_left([*accumulate(sizes)], sum(sizes) / 2)]
+    return [cohort for cohort in cohorts if TINY * len(cohort) >= middle]
 
 
 def play_sums(

@@ -1,0 +1,72 @@
+"""Handles a case with two modalities that the model has never seen together.
+
+Each was fitted to explain the outcome without the other, so their sum counts shared evidence twice. Their
+parts of the log odds should count fully if they share none, and by half if they share all. No member's data
+can tell which, so they count by DISCOUNT, the middle. Where updates are hidden, nobody knows which modalities
+the others have: the case then gets only a doubt.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from itertools import combinations
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.tasks.risk.model.cohort import Cohort
+from ledgerfed.tasks.risk.model.units import Design, modality_of_columns
+
+DISCOUNT: Final = 0.75
+
+
+@dataclass(frozen=True, slots=True)
+class Overlap:
+    """Pairs of modalities by position: those that a fit certifies as `apart`, and those that are `unseen`."""
+
+    apart: tuple[tuple[int, ...], ...] = ()
+    unseen: tuple[tuple[int, ...], ...] = ()
+
+    @classmethod
+    def of(cls, fit: Fit, cohorts: Iterable[Cohort] = ()) -> Overlap:
+        """Return the pairs that the fit names, or else those that no case of the `cohorts` at hand has."""
+        known = [cohort.design.present for cohort in cohorts if cohort.rules.fits_unlike_members]
+        if fit.apart is not None or not known:
+            return cls(apart=fit.apart or ())
+        present = np.vstack(known)
+        pairs = combinations(range(present.shape[1]), 2)
+        return cls(unseen=tuple(pair for pair in pairs if not present[:, pair].all(1).any()))
+
+    def factors(self, basis: RiskBasis, design: Design) -> Floats:
+        """Return by how much each column counts in each case, [n, p]."""
+        found = np.ones(design.present.shape)
+        for pair in self.apart:
+            found[np.ix_(design.present[:, pair].all(1), pair)] = DISCOUNT
+        return found[:, modality_of_columns(basis)]
+
+    def doubts(self, basis: RiskBasis, design: Design, others: Sequence[str]) -> list[str]:
+        """Return each case's `others` doubts, followed by one about the pairs that it has."""
+        named: list[list[str]] = [[] for _ in others]
+        for pair in (*self.apart, *self.unseen):
+            words = " with ".join(basis.modalities[position] for position in pair)
+            for case in np.flatnonzero(design.present[:, pair].all(1)):
+                named[case].append(words)
+        own = (self._doubt(" or ".join(pairs)) if pairs else "" for pairs in named)
+        return ["; ".join(filter(None, texts)) for texts in zip(others, own, strict=True)]
+
+    def _doubt(self, pairs: str) -> str:
+        if self.apart:
+            return (
+                f"no member trained on {pairs}, so each counts by {DISCOUNT:g} for evidence that they may "
+                "share, and the risk is less certain than its interval"
+            )
+        return (
+            f"no training case here has {pairs}, so evidence that they share may count twice, and the risk "
+            "may be too extreme"
+        )
