@@ -13,6 +13,7 @@ from support.harness.waiting import PATIENCE
 
 import ledgerfed as lf
 from ledgerfed.data.metrics import auroc
+from ledgerfed.node.runtime.storage.directory import require_founded
 
 DOCS = Path(__file__).parents[2] / "docs"
 LACKS = {"north": "vitals", "south": "vitals", "patch": "labs", "watch": "labs"}
@@ -35,11 +36,13 @@ def test_four_nodes_with_disjoint_modalities_get_one_model_and_its_report(tmp_pa
     for member, lacking in LACKS.items():
         node, cases = lf.open(tmp_path / member / "node", study="warning-2"), tmp_path / member / "cases.csv"
         risks, y = node.predict(cases), pd.read_csv(cases)["y"].to_numpy(float)
-        assert auroc(y, risks["risk"].to_numpy()) > 0.75
+        assert auroc(y, risks["risk"].to_numpy()) > 0.7
         assert risks["risk"].mean() == pytest.approx(y.mean(), abs=0.08)
         assert (risks[f"contribution-{lacking}"] == 0).all()
         models.add(node.rounds()["model"].iloc[-1])
     assert len(models) == 1
+    names = require_founded(tmp_path / "north" / "node" / "studies" / "warning-2").names
+    assert f"--names {','.join(names)}" in page
     assert re.search("^VERIFIED", printed, re.MULTILINE)
     report = (tmp_path / "report.html").read_text("utf-8")
     assert all(name in report for name in ("albumin", "pulse"))

@@ -75,7 +75,7 @@ def test_the_printed_commands_lead_every_member_into_one_study(sites, members, m
     assert (second.privacy, second.basis.encodings[1]) == (first.privacy, first.basis.encodings[0])
     assert columns(sites, "first-2", "labs") == columns(sites, "first", "labs")
     before, after = (sites.record("east", name).proposal for name in ("first", "first-2"))
-    assert ({*before.invited}, before.least) == ({*after.invited}, after.least)
+    assert ({*before.invited}, before.least, before.purpose) == ({*after.invited}, after.least, after.purpose)
 
     said = run_printed(refusal(sites, east, "outcomes.csv", modalities=VITALS), "--yes")
     assert "you have approved 'first-2'" in said
@@ -176,9 +176,10 @@ def series(members):
 @pytest.mark.ci
 def test_a_forecast_gets_the_covariates_of_both_members(sites, series):
     north, south, _ = series
-    north.propose("first", "by-rain.csv", modalities={"weather": "rain.csv"}, purpose="Plan")
+    north.propose("first", "by-rain.csv", modalities={"weather": "rain.csv"}, purpose="Plan `it`")
     run_printed(refusal(sites, south, "by-pulse.csv", modalities={"vitals": "pulse.csv"}))
     first, second = settings(sites, "first"), settings(sites, "first-2")
+    assert sites.record("east", "first-2").proposal.purpose == "As first, with vitals"
     assert second.modalities == ("weather", "vitals")
     assert (second.encodings[0], second.observed[0]) == (first.encodings[0], first.observed[0])
     north.studies["first-2"].approve()

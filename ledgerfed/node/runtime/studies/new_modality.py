@@ -24,6 +24,8 @@ from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE, require_found
 from ledgerfed.node.runtime.studies.wording import proposed_in_words
 from ledgerfed.protocol.privacy import OPEN
 
+_PLAIN: Final = re.compile(r"\w[\w ,.?-]{0,200}")
+"""Another member's purpose is repeated only if it is harmless in any shell."""
 _STEM: Final = 36
 """The most characters of a study's name before its number."""
 
@@ -41,7 +43,7 @@ def refusal_in_study(
     terms = ["--invite", ",".join(invited)] * (len(invited) < len(file.places))
     least = min(proposal.least, len(invited))
     terms += ["--least", str(least)] * (least != min(usual_least, len(invited)))
-    arguments = _proposal(error, newest.name, settings_of(proposal), site, book.is_taken)
+    arguments = _proposal(error, newest.name, settings_of(proposal), site, book.is_taken, proposal.purpose)
     command = study_command(book.home, *arguments, *terms)
     return ConfigurationError(f"{error.lack(name)}. {_or_rename(error)}To add yours, run `{command}`")
 
@@ -82,13 +84,18 @@ def _newest(book: StudyBook, record: StudyRecord, member: bytes) -> StudyRecord:
 
 
 def _proposal(
-    error: UnknownModalityError, earlier: str, settings: Settings, site: Site, is_taken: Callable[[str], bool]
+    error: UnknownModalityError,
+    earlier: str,
+    settings: Settings,
+    site: Site,
+    is_taken: Callable[[str], bool],
+    purpose: str = "",
 ) -> list[str]:
-    """Return the arguments of a successor in the same privacy mode. No partner's free text is among them."""
+    """Return the arguments of a successor in the same privacy mode."""
     stem = re.sub(r"-\d\d?$", "", re.sub("[^a-z0-9]+", "-", earlier.lower()))[:_STEM].strip("-") or "study"
     name = next(f"{stem}-{k}" for k in count(2) if not is_taken(f"{stem}-{k}"))
     mode = ["--privacy", OPEN, *["--publish-units"] * error.needs_units] if settings.privacy is None else []
-    purpose = f"As {earlier}, with {' and '.join(error.names)}"
+    purpose = purpose if _PLAIN.fullmatch(purpose) else f"As {earlier}, with {' and '.join(error.names)}"
     return ["propose", name, *_files(site), "--from", earlier, *mode, "--purpose", purpose]
 
 
