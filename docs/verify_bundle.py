@@ -846,13 +846,13 @@ def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps)
     return refused, [(2 / max(abs(a), abs(b) * (0.8 if caps else 1), 2)) ** 3 for a, b in pairs]
 
 
-def shares_beyond(steps, usual, beyond, penalty, effect):
+def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
     """Return the shares of the weights beyond the usual ones that leave the model near enough."""
     kept, (precision, moment) = [1.0] * len(steps), summed(steps, usual, penalty)
     if not any(beyond):
         return kept
     solution, errors = cholesky(precision), 1.5**2
-    if sum(weight > 0 for weight in usual) < 8:
+    if sum(weight > 0 and i not in tiny for i, weight in enumerate(usual)) < 8:
         errors = max(errors, sum(diagonal_of([*map(solution, summed(steps, usual, [0] * len(penalty))[0])])))
     centre, limit = solution(moment), max(errors * effect, 0.1**2 * precision[-1][-1])
     for _ in range(64):
@@ -868,7 +868,7 @@ def shares_beyond(steps, usual, beyond, penalty, effect):
     return [0.0] * len(steps)
 
 
-def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), caps=()):
+def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), caps=(), tiny=()):
     """Return the Q16 score of each step; `prior` are the usual weights. Rules 7 add `full` and `caps`."""
     clipped, is_penalised = [1.0] * len(steps), has_ridge(basis)
     claimed = [sqrt(sum(dot(row, row) for row in information)) for information, _ in steps]
@@ -894,7 +894,7 @@ def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), ca
             [*map(mul, kept, prior)],
             [k * (f - p) for k, f, p in zip(kept, full, prior, strict=True)],
         )
-        more = map(mul, beyond, shares_beyond(steps, usual, beyond, penalty, effect))
+        more = map(mul, beyond, shares_beyond(steps, usual, beyond, penalty, effect, tiny))
         kept = [(u + m) / f if f else k for u, m, f, k in zip(usual, more, full, kept, strict=True)]
     return [-ONE if i in refused else round(ONE * share) for i, share in enumerate(kept)]
 
@@ -921,13 +921,14 @@ def trainer_reputation(row):
     return (row[0] + ONE << 16) // (row[0] + row[1] + 4 * ONE)
 
 
-def full_weights(cases, heard, usual):
+def full_weights(cases, heard, usual, stated=0):
     """Return the Q16 weights under the largest limit at which all count up to four times as many cases."""
     members = [(n, vote if weight else 0) for n, vote, weight in zip(cases, heard, usual, strict=True)]
     most, limit = 4 * dot(cases, usual), 0
     for bit in reversed(range(max(cases).bit_length())):
         if sum(vote * min(n, limit + (1 << bit)) for n, vote in members) <= most:
             limit += 1 << bit
+    limit = max(limit, 3 * stated // 2)
     return [
         max(u, min(ONE, ONE * limit // n) * vote >> 16) for (n, vote), u in zip(members, usual, strict=True)
     ]
@@ -952,7 +953,10 @@ def scores_among(authors, config, turn, openings, blobs):
     """Return what computes the scores of these members' steps, shaken by a relative size."""
     rows, heard, cases, usual = usual_weights(authors, config, turn, openings)
     caps = [weight * ONE // max(1, vote) for weight, vote in zip(usual, heard, strict=True)]
-    weights = [usual, full_weights(cases, heard, usual), caps] if config["rules"] >= 7 else [usual]
+    stated = config["gates"].get("stated_cases", 0)
+    need(config["rules"] >= 9 or not stated, "a configuration with stated_cases needs rules 9")
+    tiny = {i for i, n in enumerate(cases) if 4 * n < stated}
+    weights = [usual, full_weights(cases, heard, usual, stated), caps] if config["rules"] >= 7 else [usual]
     prior, *sizes = each(lambda value: value / ONE, weights)
     summaries, updates = turned(read_step(blobs[openings[i]["update_hash"]]) for i in authors)
     votes = turned([*summary["ridge"], summary["design_effect"]] for summary in summaries)
@@ -972,7 +976,7 @@ def scores_among(authors, config, turn, openings, blobs):
 
         random = Random(seed)
         steps = [(evenly(each(shaken, matrix)), [*map(shaken, moment)]) for matrix, moment, _ in updates]
-        return step_scores(steps, prior, basis, base, penalty, effect, trusted, *sizes)
+        return step_scores(steps, prior, basis, base, penalty, effect, trusted, *sizes, tiny=tiny)
 
     return scores
 

@@ -13,10 +13,15 @@ import numpy as np
 
 from ledgerfed.audit.results.step_scores import Sizes, shares
 from ledgerfed.consensus import RoundInput
+from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.sizes import GROWTH
+from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.data.regression import quantise
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.node.training.spent import Span
+from ledgerfed.node.training.sum_task import Summand, SumStart, SumTask
 from ledgerfed.node.training.task import RoundStart, Task
+from ledgerfed.protocol.descent import Stage
 from ledgerfed.protocol.newton import NewtonUpdate
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
@@ -34,6 +39,37 @@ def shuffled_labels(honest: RiskTask) -> Task:
     """Train on outcomes that belong to other cases."""
     cohort = honest.cohort
     return RiskTask(replace(cohort, y=np.random.default_rng(0).permutation(cohort.y)), honest.basis)
+
+
+def false_event_rate(honest: RiskTask) -> Task:
+    """Call nine cases of ten events, and the ones at the lowest risk not, so that the slopes look right."""
+    cohort = honest.cohort
+    log_odds = cohort.rows(honest.basis).log_odds(honest.local.theta)[:, 0]
+    return RiskTask(replace(cohort, y=1.0 * (log_odds > np.quantile(log_odds, 0.1))), honest.basis)
+
+
+def tiny_ring(members: int, own: int, claimed: int) -> Ring:
+    """Return a ring of so many members with `own` cases each, whose open updates claim a hospital's."""
+    return Ring(large=members, size=max(1, round(claimed / (CLAIM * own))))
+
+
+@dataclass(frozen=True)
+class TinyLiar:
+    """A tiny member in a fit by descent that declares so many `cases`, and is a `poisoner` in their bounds."""
+
+    poisoner: SumTask
+    cases: int
+
+    def lacks(self, start: SumStart) -> str | None:
+        return self.poisoner.lacks(start)
+
+    def everything(self) -> tuple[Span, ...]:
+        return self.poisoner.everything()
+
+    def summand(self, start: SumStart) -> Summand:
+        own = self.poisoner.summand(start)
+        declares = not totals_are_due(start.before) and standing(start.before).stage is Stage.DIRECTIONS
+        return replace(own, cases=self.cases) if declares else own
 
 
 @dataclass

@@ -70,6 +70,7 @@ from ledgerfed.protocol.versions import (
     RULES_6,
     RULES_7,
     RULES_8,
+    RULES_9,
     Contract,
     Format,
     rules_of,
@@ -144,6 +145,8 @@ class Gates(Record):
     - step_memory: the number of certified steps of which a network's model keeps samples, to tell whether an
       update brings something new. 0, which a document leaves out, keeps the gates and weights of rules 6
       (`consensus.vector.decision`).
+    - stated_cases: the size of an ordinary member of a risk federation with open updates, from rules 9 on
+      (`consensus.newton.sizes`). 0, which a document leaves out, states none.
 
     A network federation reads only those that the modules of `consensus.vector` name, and
     `max_payload_bytes`, `stale_rounds` and `copy_memory`.
@@ -173,6 +176,7 @@ class Gates(Record):
     drift_share: Annotated[int, 1, ONE]
     misfit_limit: _Distance = 0
     step_memory: Annotated[int, 0, 16] = 0
+    stated_cases: Annotated[int, 0, 1 << 30] = 0
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -256,6 +260,8 @@ class FederationConfig(Document):
         _shape_of(self.basis, self.width, self.exchange)
         if self.least_rules < RULES_8.version and self.risk is not None and self.risk.points:
             raise InvalidValueError(f"a risk model with operating points names rules {RULES_8.version}")
+        if self.least_rules < RULES_9.version and self.gates.stated_cases:
+            raise InvalidValueError(f"a configuration with stated_cases names rules {RULES_9.version}")
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)
         for index in self.committee:
             require_range("an index of the committee", index, 0, self.capacity - 1)
@@ -723,7 +729,7 @@ _USUAL: Mapping[str, Any] = {"min_series": 1, "roster": []} | dict.fromkeys(
     ("anchors", "predecessor", "privacy", "training", "rules", "task", "charter")
 )
 """Fields that a document has only if their value is another one."""
-_USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0, "step_memory": 0}
+_USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0, "step_memory": 0, "stated_cases": 0}
 _FIXED = (
     "name",
     "basis",

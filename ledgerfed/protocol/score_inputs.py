@@ -21,7 +21,7 @@ class ScoreInputs:
     `updates`, their `earned` weights (Q16) and whether their authors' reputations have risen since genesis
     (`trusted`) are in the order of `authors`. `ridge` and `design_effect` are their median votes, Q16.
     From rules 7 on, there are also the `full` weights, and the `caps` on the cases in the earned ones
-    (`consensus.newton.sizes`).
+    (`consensus.newton.sizes`). From rules 9 on, some authors may be `tiny`.
     """
 
     basis: RiskBasis
@@ -35,3 +35,4 @@ class ScoreInputs:
     design_effect: int = ONE
     full: tuple[int, ...] = ()
     caps: tuple[int, ...] = ()
+    tiny: tuple[bool, ...] = ()

@@ -96,9 +96,9 @@ class Rules:
     `needs_harm`: a network rejects an update only for a broken rule or measured harm, scores only those that
     raise a doubt, and takes a first claim for its member's size; otherwise a direction suffices, all updates
     are scored, and only agreed sizes count.
-    `fits_unlike_members`: members of a risk federation may differ in modalities, size and event rate: each
-    fills in from its own cases, and tiny members do not set the usual size; otherwise a member fills in from
-    the model's precision, and all sizes count alike.
+    `fits_unlike_members`: members of a risk federation may differ in modalities, size and event rate: they
+    fill in from observed values only, tiny ones do not lower the others' weights, and the global model is
+    calibrated to all; otherwise they fill in from the model's precision, and neither of the rest holds.
     """
 
     version: int

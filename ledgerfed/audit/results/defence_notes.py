@@ -117,8 +117,8 @@ def _apart(found: Defences) -> Iterator[str]:
     if found.fit.apart:
         pairs = (" with ".join(repr(found.basis.modalities[m]) for m in pair) for pair in found.fit.apart)
         yield (
-            f"no member has {_few(pairs, ' or ')}: their odds ratios are not adjusted for each other, and the "
-            "risk of a case with both comes with a doubt"
+            f"no member has {_few(pairs, ' or ')}: their odds ratios are not adjusted for each other, and "
+            "the risk of a case with both comes with a doubt"
         )
 
 

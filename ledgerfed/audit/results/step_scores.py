@@ -16,6 +16,7 @@ of cases (`consensus.newton.sizes`). From rules 7 on, large and unlike sites kee
 7. a large member keeps the same share of its full weight, as long as all weight beyond the usual moves the
    model by no more than HARMLESS or FARTHEST. Otherwise those that pull that way lose some of it. Among
    fewer than MANY, one member may hold most cases, and the move may be as large as the error of the estimate.
+   From rules 9 on, tiny members do not count towards MANY here.
 
 Without a ridge only the third has an effect, so that honest members get the pooled maximum likelihood. No
 member then has an intercept of its own, and after the first round a step about an event rate far from the
@@ -63,16 +64,18 @@ CUTS: Final = 64
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Sizes:
-    """The members' `full` weights [m], and the `caps` [m] on their cases in their usual ones."""
+    """The members' `full` weights [m], the `caps` [m] in their usual ones, and who is `tiny`."""
 
     full: Floats
     caps: Floats
+    tiny: Flags | bool = False
 
 
 def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tuple[int, ...]:
     """Return the score of every registry position, Q16; `steps` stand in for those of the updates."""
     scores, basis = [*given.unscored], given.basis
     if given.authors:
+        tiny = np.array(given.tiny or False)
         found = shares(
             steps or [Step.of(update) for update in given.updates],
             np.array(given.earned) / ONE,
@@ -81,7 +84,7 @@ def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tupl
             penalty_matrix(basis, np.array(given.ridge) / ONE),
             given.design_effect / ONE,
             np.array(given.trusted) & (not basis.is_penalised),
-            Sizes(np.array(given.full) / ONE, np.array(given.caps) / ONE) if given.full else None,
+            Sizes(np.array(given.full) / ONE, np.array(given.caps) / ONE, tiny) if given.full else None,
         )
         for index, share in zip(given.authors, found, strict=True):
             scores[index] = round(ONE * share)
@@ -120,13 +123,21 @@ def shares(
         kept = kept * _filtered(H, moments, prior * kept, penalty, harmless)
     if sizes:
         beyond = sizes.full - prior
-        lost = beyond * (1 - _kept_beyond(H, moments, kept * prior, kept * beyond, penalty, design_effect))
+        members = int(np.count_nonzero(np.where(sizes.tiny, 0, kept * prior)))
+        near = _kept_beyond(H, moments, kept * prior, kept * beyond, penalty, design_effect, members)
+        lost = beyond * (1 - near)
         kept = kept * (1 - lost / np.maximum(sizes.full, 1 / ONE))
     return np.where(refused, -1, kept)
 
 
 def _kept_beyond(
-    H: Floats, moments: Floats, usual: Floats, beyond: Floats, penalty: Floats, design_effect: float
+    H: Floats,
+    moments: Floats,
+    usual: Floats,
+    beyond: Floats,
+    penalty: Floats,
+    design_effect: float,
+    members: int,
 ) -> Floats:
     """Return the shares [m] of the weights `beyond` the `usual` ones that leave the model near enough."""
     kept = np.ones(len(H))
@@ -134,7 +145,7 @@ def _kept_beyond(
         return kept
     precision, moment = np.tensordot(usual, H, 1) + penalty, usual @ moments
     centre = np.linalg.solve(precision, moment)
-    fitted = np.trace(np.linalg.solve(precision, precision - penalty)) if (usual > 0).sum() < MANY else 0
+    fitted = np.trace(np.linalg.solve(precision, precision - penalty)) if members < MANY else 0
     limit = max(max(FARTHEST**2, fitted) * design_effect, HARMLESS**2 * precision[-1, -1])
     for _ in range(CUTS):
         more = kept * beyond

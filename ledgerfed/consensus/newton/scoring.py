@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from ledgerfed.consensus.newton.decision import votes
 from ledgerfed.consensus.newton.gates import step_of
-from ledgerfed.consensus.newton.sizes import sizes
+from ledgerfed.consensus.newton.sizes import is_tiny, sizes
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD
@@ -38,4 +38,5 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
         design_effect=design_effect,
         full=tuple(size.full for size in large),
         caps=tuple(size.cap for size in large),
+        tiny=tuple(is_tiny(step_of(c)[0].update.n_samples, config.gates.stated_cases) for c in survivors),
     )

@@ -6,7 +6,9 @@ Rules:
 - before rules 7, that is all that a member can earn;
 - from rules 7 on, its **full** weight brings its cases down to a common limit instead. This is the largest
   one under which all members together count at most GROWTH times as many cases as at their usual weights.
-  The scores say how much of the difference a member keeps (`audit.results.step_scores`).
+  The scores say how much of the difference a member keeps (`audit.results.step_scores`);
+- from rules 9 on, the configuration states the size of an ordinary member, which all have approved. The limit
+  is never below the `credible` size, however many members are tiny.
 """
 
 from __future__ import annotations
@@ -22,6 +24,7 @@ from ledgerfed.protocol.score import ONE
 
 GROWTH: Final = 4
 """Invented cases then narrow a confidence interval by about a half, and no further."""
+TINY: Final = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +34,16 @@ class Size:
     cap: int
     usual: int
     full: int
+
+
+def is_tiny(cases: int, stated: int) -> bool:
+    """Return whether a member has under a quarter of the stated size."""
+    return TINY * cases < stated
+
+
+def credible(stated: int) -> int:
+    """Return the largest size that a stated one stands for, since it is rounded to a power of two."""
+    return 3 * stated // 2
 
 
 def sizes(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, Size]:
@@ -45,6 +58,7 @@ def sizes(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, Siz
     heard = {index: n for index, n in claimed.items() if usual[index] and given.rules.counts_large_sites}
     most = GROWTH * sum(usual[index] * n for index, n in heard.items())
     limit = _limit([(influence[index], n) for index, n in heard.items()], most)
+    limit = max(limit, credible(given.config.gates.stated_cases))
     full = {index: ratio_cap(n, ONE, limit) * influence[index] >> 16 for index, n in heard.items()}
     return {i: Size(caps[i], usual[i], max(usual[i], full.get(i, 0))) for i in claimed}
 

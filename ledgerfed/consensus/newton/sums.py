@@ -25,6 +25,7 @@ from typing import Final
 
 from ledgerfed.consensus.aggregation.bounded_step import RADIUS, Bounds, Slopes, probes_of, stepped, symmetric
 from ledgerfed.consensus.aggregation.cholesky import SCALE, UNIT, Exact, diagonal_matrix, exact, root
+from ledgerfed.consensus.newton.sizes import credible, is_tiny
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.fixedpoint import FixedVector
@@ -57,8 +58,6 @@ KEPT: Final = ONE // 2
 """The second sum keeps this share of the first batch, which was taken far from the final model."""
 RAREST: Final = UNIT // 256
 """The first batch is moved to an event rate of at least this; the next steps go the rest of the way."""
-TINY: Final = 4
-"""A member is tiny if the size that the configuration states is more than so many times its own."""
 MOST_EVENTS: Final = 1 << 24
 MOST_ROWS: Final = 1 << 30
 
@@ -115,13 +114,13 @@ def usual_in(before: BatchStart, sizes: Sequence[int]) -> int:
     """Return the size that the next radii are made for, after a sum of members with these sizes.
 
     From rules 9 on, it is at least the usual size of those that are not tiny. Liars may be many among them,
-    so that counts only up to 1.5 times the stated size, which is rounded to a power of two.
+    so that counts only up to the size that the configuration makes `credible`.
     """
     rules, stated = rules_of(before.config), before.privacy.rows
     if not rules.counts_large_sites:
         return lower_median(sizes)
-    others = [size for size in sizes if TINY * size >= stated]
-    least = min(3 * stated // 2, usual_size(others)) if others and rules.fits_unlike_members else 0
+    others = [size for size in sizes if not is_tiny(size, stated)]
+    least = min(credible(stated), usual_size(others)) if others and rules.fits_unlike_members else 0
     return max(least, usual_size(sizes))
 
 

@@ -56,8 +56,10 @@ def fewest_steps(committee: int) -> int:
     return max(3, hostile_bound(committee) + 1)
 
 
-def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationConfig:
-    """Return the configuration of a new risk federation with so many members.
+def risk_configuration(
+    name: str, basis: RiskBasis, members: int, cases: int | None = None
+) -> FederationConfig:
+    """Return the configuration of a new risk federation with so many members, of about so many `cases`.
 
     Without a ridge, every case counts fully, as it does in the maximum likelihood estimate on pooled rows.
     """
@@ -67,6 +69,7 @@ def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationC
         RISK_GATES,
         max_payload_bytes=SUMMARY_BYTES + payload_size(basis.width, BITS_MAX),
         sample_cap=RISK_GATES.sample_cap if basis.is_penalised else NO_CAP,
+        stated_cases=_rounded(cases) if cases else 0,
     )
     return FederationConfig(
         name=name,

@@ -78,6 +78,8 @@ def read_decisions(file: FounderFile) -> tuple[RiskDecisions, RiskPlan]:
         raise InvalidValueError('a risk model needs a modality, such as [modalities.labs] data = "labs.csv"')
     if "basis" in document:
         raise InvalidValueError("basis is no setting: it follows from the modalities; remove it")
+    if "stated_cases" in document:
+        raise InvalidValueError("stated_cases is no setting: it follows from the founder's cases; remove it")
     if "rules" in document:
         raise InvalidValueError("rules is no setting: a new federation has the newest; remove it")
     return RiskDecisions.from_document({"task": RISK, "target": "y"} | document), plan

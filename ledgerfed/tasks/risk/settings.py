@@ -30,7 +30,8 @@ class RiskDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it.
 
     Without a `fit`, secure sums take one pass, and without `rules` they are rules 7, as an inviter or a
-    proposal of an earlier release means it. A founder's file is `settled` before it is used.
+    proposal of an earlier release means it. A founder's file is `settled` before it is used. With open
+    updates, `stated_cases` is the founder's number of cases, to a power of two.
     """
 
     CONSTANTS: ClassVar = {"task": RISK}
@@ -38,6 +39,7 @@ class RiskDecisions(Settings):
     basis: RiskBasis | None = None
     fit: str | None = None
     rules: int | None = None
+    stated_cases: int | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
@@ -57,13 +59,18 @@ class RiskDecisions(Settings):
     def document(self) -> dict[str, Any]:
         """Return the JSON object; earlier releases refuse `fit` and `rules`, so these may be missing."""
         fit = DESCENT if self.by_descent else None
-        return without_unset(Settings.document(self) | {"fit": fit}, ("fit", "rules"))
+        return without_unset(Settings.document(self) | {"fit": fit}, ("fit", "rules", "stated_cases"))
 
     def settled(self, founded: FederationConfig | None) -> Self:
         """Return a founder's decisions with the `fit` and `rules` of its federation, or else the newest."""
         by_descent = founded is None or founded.has_descent
         fit = self.fit or (None if self.privacy is None else DESCENT if by_descent else ONE_PASS)
-        return replace(self, fit=fit, rules=RULES_9.version if founded is None else _named_rules(founded))
+        return replace(
+            self,
+            fit=fit,
+            stated_cases=None,
+            rules=RULES_9.version if founded is None else _named_rules(founded),
+        )
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
         fit = DESCENT if config.has_descent else None
@@ -78,7 +85,7 @@ class RiskDecisions(Settings):
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
         """Return the configuration for `members` founding members on a chain with this block time."""
         basis, wanted = self.require_basis(), self.privacy
-        config = self.applied(risk_configuration(self.name, basis, members), block_seconds)
+        config = self.applied(risk_configuration(self.name, basis, members, self.stated_cases), block_seconds)
         config = replace(config, rules=self.rules or RULES_7.version)
         if wanted is None:
             return config
@@ -95,11 +102,13 @@ class RiskDecisions(Settings):
         return with_noise(config, noise, members, wanted.min_members)
 
     def sized(self, cases: int, patients: int, events: int) -> RiskDecisions:
-        """Return the decisions with the founder's numbers, as powers of two, where secure sums need them.
+        """Return the decisions with the founder's numbers, as powers of two, where the rules need them.
 
         Its `events` only decide how many batches a one-pass fit has.
         """
         wanted = self.privacy
+        if wanted is None and self.rules == RULES_9.version:
+            return replace(self, stated_cases=1 << round(log2(max(1, cases))))
         if wanted is None or wanted.epsilon is not None:
             return self
         expected = self.members * events * (wanted.cases or cases) // max(1, cases)

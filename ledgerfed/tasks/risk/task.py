@@ -54,7 +54,8 @@ class RiskPrediction(Task):
         return Chosen(decisions=decisions, source=outcomes_source(file.table(decisions.target)), plan=plan)
 
     def known_keys(self) -> tuple[str, ...]:
-        return tuple(key for key in (*field_names(RiskDecisions), *field_names(RiskPlan)) if key != "rules")
+        keys = *field_names(RiskDecisions), *field_names(RiskPlan)
+        return tuple(key for key in keys if key not in ("rules", "stated_cases"))
 
     def lines(self, founder: Founder, size: int | None) -> Lines:
         del size
@@ -93,6 +94,8 @@ class RiskPrediction(Task):
         units = "coarse ranges" if settings.require_basis().has_ranges else "rounded centres and scales"
         is_sized = settings.privacy is not None and settings.privacy.cases is not None
         sizes = "; your numbers of cases and patients, to a power of two" if is_sized else ""
+        if settings.stated_cases:
+            sizes = "; your number of cases, to a power of two"
         return f"the names of your variables and categories; the {units} of your features{sizes}"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
@@ -107,10 +110,9 @@ class RiskPrediction(Task):
     def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
         basis = shown_basis(home, founder, tell)
         decisions = replace(_settled(home, founder), basis=basis)
-        if decisions.privacy is not None:
-            work = work_in(home if home.is_dir() else None, tell)
-            cohort = own_cohort(founder.source, founder.places, basis, work)
-            decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
+        work = work_in(home if home.is_dir() else None, tell)
+        cohort = own_cohort(founder.source, founder.places, basis, work)
+        decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
         return decisions, "; all of this would be public"
 
     def check(self, site: Site, settings: RiskDecisions) -> None:

@@ -115,7 +115,7 @@ def completed_from(design: Design, basis: RiskBasis, others: Sequence[Donor]) ->
 def _donated(donors: Sequence[Donor], features: int) -> Floats:
     """Return the donors' cross-products [d, d] with the ridge.
 
-    The heaviest counts fully: until the others fill in, their model fits a donor badly, which costs it weight.
+    The heaviest counts fully: until the others fill in, their model fits a donor badly, and it loses weight.
     """
     weights = np.array([one.weight for one in donors])
     products = np.tensordot(weights / weights.max(), [one.information for one in donors], 1)

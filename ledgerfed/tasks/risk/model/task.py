@@ -39,7 +39,7 @@ from ledgerfed.tasks.risk.model.validation import design_effect, validation
 
 FAMILY: Final = "logistic"
 MANY_CASES: Final = 10_000
-"""Before rules 9, fewer cases are sent with 12-bit mantissas, whose rounding can keep a fit from converging."""
+"""Before rules 9, fewer cases are sent with 12-bit mantissas, whose rounding can prevent convergence."""
 MOST_ROUNDS: Final = 30
 """After so many rounds on the same cases, a fit that has not converged is left as it is."""
 

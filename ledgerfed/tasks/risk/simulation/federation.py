@@ -11,6 +11,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.audit.results.odds_ratios import OwnCovariance
+from ledgerfed.consensus.newton.sums import usual_size
 from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.node.simulation.loop import NAME
@@ -43,7 +44,7 @@ from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.model.units import Design
 from ledgerfed.tasks.risk.simulation.rounds import RiskRounds, play_risk
 from ledgerfed.tasks.risk.simulation.shortage import require_senders
-from ledgerfed.tasks.risk.simulation.sums import play_sums
+from ledgerfed.tasks.risk.simulation.sums import ordinary_among, play_sums
 
 Attack = Callable[[Any], Any]
 """Turns a member's honest task, a `RiskTask` or a `SumTask`, into what it does as a Byzantine member."""
@@ -96,7 +97,8 @@ class RiskFederation:
         config = risk_configuration(NAME, basis, len(cohorts))
         tasks = {name: RiskTask.of(without_rare(cohort, config), config) for name, cohort in cohorts.items()}
         played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
-        rounds = play_risk(basis, played, on_progress, workspace)
+        stated = usual_size(map(len, ordinary_among([*cohorts.values()])))
+        rounds = play_risk(basis, played, on_progress, workspace, stated)
         return cls(basis, cohorts, tasks, rounds, first_limit=basis.limit)._with(rounds)
 
     @classmethod

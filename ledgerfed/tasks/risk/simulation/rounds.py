@@ -55,14 +55,17 @@ def play_risk(
     tasks: Mapping[str, Task],
     on_progress: Callable[[str], None],
     workspace: Path | None = None,
+    cases: int | None = None,
 ) -> RiskRounds:
     """Return the result of the rounds among members by name; with a `workspace`, on a chain in it.
+
+    An ordinary member is stated to have so many `cases`.
 
     Raises:
         FitError: no round is certified.
         ConfigurationError: the workspace is not empty.
     """
-    config = risk_configuration(NAME, basis, len(tasks))
+    config = risk_configuration(NAME, basis, len(tasks), cases)
     record = play_task(
         TaskRun(config, [*tasks.values()]),
         Until(rounds=MOST_ROUNDS, converged=True, aborted=True),

@@ -9,7 +9,8 @@ from functools import partial
 from itertools import accumulate
 from pathlib import Path
 
-from ledgerfed.consensus.newton.sums import KEPT, TINY, batches_in, plan_of, usual_size
+from ledgerfed.consensus.newton.sizes import is_tiny
+from ledgerfed.consensus.newton.sums import KEPT, batches_in, plan_of, usual_size
 from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
@@ -74,7 +75,7 @@ class Hidden:
         units = [cohort.units for cohort in cohorts.values()]
         config = risk_configuration(NAME, basis, len(cohorts))
         events = sum(min(cohort.events, len(cohort) - cohort.events) for cohort in cohorts.values())
-        ordinary = _ordinary([*cohorts.values()])
+        ordinary = ordinary_among([*cohorts.values()])
         cases, patients = usual_size(map(len, ordinary)), usual_size(one.units for one in ordinary)
         usual = risk_privacy(basis, cases, patients, self.batches, events=events)
         if self.noise is None:
@@ -83,11 +84,11 @@ class Hidden:
         return with_noise(SecureSettings().applied(config, usual), self.noise, len(cohorts))
 
 
-def _ordinary(cohorts: Sequence[Cohort]) -> list[Cohort]:
+def ordinary_among(cohorts: Sequence[Cohort]) -> list[Cohort]:
     """Return the cohorts that are not tiny beside the one that the median case belongs to."""
     sizes = sorted(map(len, cohorts))
     middle = sizes[bisect_left([*accumulate(sizes)], sum(sizes) / 2)]
-    return [cohort for cohort in cohorts if TINY * len(cohort) >= middle]
+    return [cohort for cohort in cohorts if not is_tiny(len(cohort), middle)]
 
 
 def play_sums(
