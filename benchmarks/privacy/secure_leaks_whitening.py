@@ -5,7 +5,7 @@
 The same members fit once under rules 7, which never whiten, and once with the defaults. The readers are those
 of secure_leaks_fits.py; they read the gradients in the whitened columns, and the sketch too. The populations:
 
-- `gas`: the gas sensors of machine_conformance.py in MACHINES, all periods shuffled. Their 128 columns are
+- `gas`: the gas sensors of machine_data.py in MACHINES, all periods shuffled. Their 128 columns are
   strongly correlated.
 - `icu`: the ICU stays in FOLDER, with two further generated variables that follow the age closely. Without
   them, this fit opens no sketch.

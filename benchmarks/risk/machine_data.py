@@ -1,7 +1,26 @@
 """Public data of machines and signals as `simulate_risk` takes them, with obvious features for other models.
 
-machine_conformance.py says what the files are, where they come from, and their terms. A seed chooses the
-subsample and the test cases, which are always those of other units or of a later time.
+A seed chooses the subsample and the test cases, which are always those of other units or of a later time.
+
+The folder holds these files. None ships with ledgerfed, and the labels are their publishers' work.
+
+engines: `cmapss/train_FD002.txt.gz`
+    260 simulated engines that run to failure in six operating conditions: NASA C-MAPSS FD002 (Saxena, Goebel,
+    Simon, Eklund 2008), from `data/` of github.com/oluies/tedsds. NASA's readme states no terms.
+gas: `gas/batch1.dat` to `batch6.dat`, `batch8.dat`, `batch9.dat`
+    16 chemical sensors over three years: UCI Gas Sensor Array Drift (Vergara, Vembu, Ayhan, Ryan, Homer,
+    Huerta 2012), from `Dataset/` of github.com/miltongneto/Gas-Sensor-Array-Drift. UCI's description allows
+    research only, and excludes commercial use.
+pump: `skab/valve1/`, `skab/valve2/`, `skab/other/`
+    34 experiments on a water circuit, with eight sensors: the Skoltech Anomaly Benchmark (Katser, Kozitsin
+    2020), `data/` of github.com/waico/SKAB. The repository is under GPL-3.0.
+steel: `steel/Faults.NNA`, `steel/Faults27x7_var`
+    1,941 surface faults and the columns' names: UCI Steel Plates Faults (Semeion Research Center, Rome), from
+    commit e3db5ab of github.com/Akshay9705/adapting-digital-tools-and-lean-six-sigma, without that copy's
+    quotation marks. Semeion asks to be cited; the licence was not checked.
+bearings: `cwru/1730_B_7_DE12.npz` and so on, for SPEEDS and BEARING_FAULTS
+    Vibration at 12 kHz of bearings with seeded faults: Case Western Reserve University Bearing Data Center,
+    from the folders in `Data/` of github.com/srigas/CWRU_Bearing_NumPy. That copy states no terms.
 """
 
 from __future__ import annotations

@@ -1,0 +1,152 @@
+"""The fits that the checks need on one split, as rows of measures by `model`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+import ledgerfed as lf
+from benchmarks.risk.conformance.layouts import Kind, among, rows_of
+from benchmarks.risk.conformance.measures import area, by_member, measures, plausible_lead
+from benchmarks.risk.conformance.record import Record, recorded
+from benchmarks.risk.conformance.references import members_alone, pooled_lightgbm, pooled_logistic
+from benchmarks.risk.machine_data import KEYS, MachineSet
+from ledgerfed.data.series.arrays import Floats
+
+MODES = {"open": "open", "secure": "secure-sum"}
+LOGISTIC, LIGHTGBM, ALONE = "pooled logistic", "pooled LightGBM", "alone"
+WITH_RULES = {"rules": True}
+
+Row = dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class View:
+    """How the test cases are predicted: by the global model from all modalities, unless a field is set.
+
+    A `personal` risk is that of the `member`'s model, by default of each case's own member.
+    """
+
+    modalities: tuple[str, ...] = ()
+    personal: bool = False
+    member: str | None = None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Federated:
+    """The test cases' risks in each view, the course of the fit, and how many cases counted by member."""
+
+    risks: Mapping[View, Floats]
+    course: Row
+    counted: Mapping[str, float]
+
+
+GLOBAL, PERSONAL = View(), View(personal=True)
+
+
+def defaults(data: MachineSet, record: Record) -> Iterator[Row]:
+    """Yield pooled logistic regression, and the global model in each privacy mode."""
+    yield {"model": LOGISTIC, **measures(data.test, reference(pooled_logistic, data, record))}
+    for mode in MODES:
+        fit = federated(data, record, mode)
+        yield {"model": mode, **measures(data.test, fit.risks[GLOBAL]), **fit.course}
+
+
+def with_rules(data: MachineSet, record: Record) -> Iterator[Row]:
+    """Yield pooled LightGBM, and the global model with rules in each privacy mode."""
+    yield {"model": LIGHTGBM, **measures(data.test, reference(pooled_lightgbm, data, record))}
+    for mode in MODES:
+        fit = federated(data, record, mode, [GLOBAL], **WITH_RULES)
+        yield {"model": f"{mode}, rules", **measures(data.test, fit.risks[GLOBAL]), **fit.course}
+
+
+def machines(data: MachineSet, record: Record) -> Iterator[Row]:
+    """Yield the rows of `defaults`, with their leads over members alone and over the best single modality."""
+    test, alone = data.test, reference(members_alone, data, record)
+    singles = [
+        federated(replace(data, modalities={name: table}), record, "open").risks[GLOBAL]
+        for name, table in data.modalities.items()
+        if len(data.modalities) > 1
+    ]
+    yield {"model": LOGISTIC, **measures(test, reference(pooled_logistic, data, record))}
+    yield {"model": ALONE, "personal": area(test, alone, by_member)}
+    for mode in MODES:
+        fit = federated(data, record, mode, [GLOBAL, PERSONAL])
+        row = {"model": mode, **measures(test, fit.risks[GLOBAL]), **fit.course}
+        row["personal"] = area(test, fit.risks[PERSONAL], by_member)
+        row["over_alone"] = plausible_lead(test, fit.risks[PERSONAL], alone, by_member)
+        if singles:
+            best = max(singles, key=lambda risk: area(test, risk))
+            row["over_single"] = plausible_lead(test, fit.risks[GLOBAL], best)
+        yield row
+
+
+def by_kind(data: MachineSet, record: Record, kinds: Sequence[Kind]) -> Iterator[Row]:
+    """Yield what each `kind` gets from its modalities: pooled, among all members, and among its own kind.
+
+    The pooled model has every case with these modalities. Members of one stay have no model to compare with.
+    """
+    compared = [kind for kind in kinds if kind.stays > 1]
+    views = [view for kind in compared for view in _views(kind)]
+    together = {mode: federated(data, record, mode, views) for mode in MODES}
+    for kind in compared:
+        owners = [other for other in kinds if set(kind.modalities) <= set(other.modalities)]
+        pooled = reference(pooled_logistic, among(data, owners, kind.modalities), record)
+        yield {"kind": kind.name, "model": LOGISTIC, **measures(data.test, pooled)}
+        own = among(data, [kind], kind.modalities)
+        for mode, fit in together.items():
+            counted = sum(fit.counted[member] for member in own.train.member.unique()) / len(own.train)
+            yield {"model": mode, "counted": counted, **_of_kind(data, kind, fit.risks), **fit.course}
+            yield {"model": f"{mode}, own kind", **_of_kind(data, kind, _own_risks(own, record, mode, kind))}
+
+
+def reference(model: Callable[[MachineSet], Floats], data: MachineSet, record: Record) -> Floats:
+    """Return the test cases' risks under a model of references.py."""
+    return np.array(recorded(record.references, data, model.__name__, lambda: model(data).tolist()))
+
+
+def federated(
+    data: MachineSet, record: Record, mode: str, views: Sequence[View] = (GLOBAL,), **settings: Any
+) -> Federated:
+    """Return what `simulate_risk` predicts; it trains without the rows of the test cases' units."""
+
+    def fit() -> Row:
+        tables = {name: rows_of(table, data.train) for name, table in data.modalities.items()}
+        outcomes = data.train.filter([*KEYS, "y", "member"])
+        fed = lf.simulate_risk(outcomes, tables, privacy=MODES[mode], on_progress=lambda _: None, **settings)
+        rounds, cases = fed.rounds(), fed.cases()
+        return {
+            "risks": [fed.predict(*_asked(data, view)).risk.tolist() for view in views],
+            "course": {"rounds": len(rounds), "converged": int(rounds.converged.iloc[-1])},
+            "counted": dict(zip(cases.member, cases.counted.astype(float), strict=True)),
+        }
+
+    found = recorded(record.federations, data, (mode, [*views], settings), fit)
+    risks = dict(zip(views, map(np.array, found["risks"]), strict=True))
+    return Federated(risks, found["course"], found["counted"])
+
+
+def _asked(data: MachineSet, view: View) -> tuple[Any, dict[str, Any]]:
+    cases = data.test.filter(KEYS)
+    if view.personal:
+        cases = cases.assign(member=view.member or data.test.member)
+    return cases, {name: rows_of(data.modalities[name], cases) for name in view.modalities or data.modalities}
+
+
+def _views(kind: Kind) -> tuple[View, View]:
+    return View(kind.modalities), View(kind.modalities, personal=True, member=f"{kind.name} 1")
+
+
+def _own_risks(own: MachineSet, record: Record, mode: str, kind: Kind) -> Mapping[View, Floats]:
+    """Return the risks of a kind's own federation; a single member has its logistic regression instead."""
+    if kind.members == 1:
+        return dict.fromkeys(_views(kind), reference(pooled_logistic, own, record))
+    return federated(own, record, mode, _views(kind)).risks
+
+
+def _of_kind(data: MachineSet, kind: Kind, risks: Mapping[View, Floats]) -> Row:
+    shared, personal = (risks[view] for view in _views(kind))
+    return {"kind": kind.name, **measures(data.test, shared), "personal": area(data.test, personal)}

@@ -1,0 +1,108 @@
+"""Logistic regression and LightGBM on obvious features, with none of ledgerfed's encoders or fitting.
+
+Five folds by group choose the ridge and the number of trees, from the training cases alone.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+import numpy.typing as npt
+import pandas as pd
+from scipy.special import expit
+
+from benchmarks.risk.machine_data import MachineSet
+from ledgerfed.data.metrics import log_loss
+from ledgerfed.data.series.arrays import Floats
+
+RIDGES = np.logspace(3, -3, 13)
+FOLDS = 5
+TREES = {"learning_rate": 0.07, "num_leaves": 12, "min_data_in_leaf": 10, "lambda_l2": 3, "max_bin": 63}
+
+Integers = npt.NDArray[np.int64]
+
+
+def pooled_logistic(data: MachineSet) -> Floats:
+    """Return the test cases' risks under logistic regression on all members' cases."""
+    X, tests = with_indicators(data)
+    return logistic(X, data.train, tests)
+
+
+def members_alone(data: MachineSet) -> Floats:
+    """Return each test case's risk under logistic regression on its member's own cases."""
+    (X, tests), risk = with_indicators(data), np.zeros(len(data.test))
+    for member in data.test.member.unique():
+        own, asked = (data.train.member == member).to_numpy(), (data.test.member == member).to_numpy()
+        risk[asked] = logistic(X[own], data.train[own], tests[asked])
+    return risk
+
+
+def pooled_lightgbm(data: MachineSet) -> Floats:
+    """Return the test cases' risks under at most 400 boosted trees on all members' cases."""
+    import lightgbm
+
+    X, y, fold = data.features(data.train), data.train.y.to_numpy(float), folds_of(data.train)
+    settings = {**TREES, "objective": "binary", "feature_fraction": np.clip(15 / X.shape[1], 0.15, 0.8)}
+    settings |= {"verbose": -1, "num_threads": 1, "force_col_wise": True}
+    folds = [(np.flatnonzero(fold != k), np.flatnonzero(fold == k)) for k in np.unique(fold)]
+    stop = lightgbm.early_stopping(20, verbose=False)
+    losses = lightgbm.cv(settings, lightgbm.Dataset(X, y), 400, folds, callbacks=[stop])
+    model = lightgbm.train(
+        settings, lightgbm.Dataset(X, y), np.size(np.asarray(losses["valid binary_logloss-mean"]))
+    )
+    return np.asarray(model.predict(data.features(data.test), num_threads=1))
+
+
+def with_indicators(data: MachineSet) -> list[Floats]:
+    """Return training and test features with the mean for a missing value, and an indicator of it."""
+    X, tests = data.features(data.train), data.features(data.test)
+    flagged = list({column.tobytes(): k for k, column in enumerate(np.isnan(X).T) if column.any()}.values())
+    means = pd.DataFrame(X).mean().fillna(0).to_numpy()
+    return [np.c_[np.where(np.isnan(rows), means, rows), np.isnan(rows[:, flagged])] for rows in (X, tests)]
+
+
+def logistic(X: Floats, cases: pd.DataFrame, tests: Floats) -> Floats:
+    """Return the tests' risks under the ridge with the least cross-validated log loss."""
+    y, fold = cases.y.to_numpy(float), folds_of(cases)
+    held_out = np.zeros((len(RIDGES), len(y)))
+    for k in np.unique(fold):
+        held_out[:, fold == k] = ridge_path(X[fold != k], y[fold != k], X[fold == k])
+    return np.asarray(ridge_path(X, y, tests)[np.argmin([log_loss(y, risk) for risk in held_out])])
+
+
+def ridge_path(X: Floats, y: Floats, tests: Floats) -> Floats:
+    """Return the risks [RIDGES, tests] of logistic regression on standardised columns, cut at four SDs."""
+    centre, scale = X.mean(0), X.std(0)
+    scale = np.where(scale > 1e-9, scale, np.inf)
+    design, asked = (
+        np.c_[np.ones(len(rows)), np.clip((rows - centre) / scale, -4, 4)] for rows in (X, tests)
+    )
+    theta, risks = np.zeros(design.shape[1]), []
+    for ridge in RIDGES:
+        theta = newton(design, y, np.r_[1e-6, np.full(X.shape[1], ridge)], theta)
+        risks.append(expit(asked @ theta))
+    return np.array(risks)
+
+
+def newton(design: Floats, y: Floats, penalty: Floats, theta: Floats) -> Floats:
+    """Return the penalised maximum likelihood estimate, by Newton steps from `theta` with step halving."""
+
+    def loss(at: Floats) -> float:
+        odds = design @ at
+        return float(np.sum(np.logaddexp(0, odds) - y * odds) + penalty @ at**2 / 2)
+
+    for _ in range(100):
+        risk = expit(design @ theta)
+        gradient = design.T @ (y - risk) - penalty * theta
+        step = np.linalg.solve(design.T * (risk * (1 - risk)) @ design + np.diag(penalty), gradient)
+        if gradient @ step < 1e-6:
+            break
+        while loss(theta + step) > loss(theta):
+            step /= 2
+        theta = theta + step
+    return theta
+
+
+def folds_of(cases: pd.DataFrame) -> Integers:
+    """Return each case's fold; whole groups take turns in the order of their event rates."""
+    turn = cases.groupby("group").y.mean().rank(method="first") - 1
+    return np.asarray(cases.group.map(turn % FOLDS), np.int64)
