@@ -22,7 +22,7 @@ from ledgerfed.protocol.versions import RULES_9, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import shortage
-from ledgerfed.tasks.risk.model.one_table import own_encoding
+from ledgerfed.tasks.risk.model.one_table import joined_by, own_encoding
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 
 SETTLED_SECONDS: Final = 3.0
@@ -53,9 +53,20 @@ def own_settings(source: Source) -> OwnSettings:
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
     """Return `risk_data` for predictions: attributes without a file of their own are in that of outcomes."""
     attributes = own_encoding(basis.encodings)
-    if attributes is not None:
+    if attributes is not None and has_attributes(source, places, basis):
         places = {attributes.name: source.place, **places}
     return risk_data(source, places)
+
+
+def has_attributes(source: Source, places: Places, basis: RiskBasis) -> bool:
+    """Return whether a member may have any of the predictors that the basis reads beside the outcomes."""
+    if (own := own_encoding(basis.encodings)) is None or not places:
+        return own is not None
+    try:
+        found = joined_by(replace(basis, outcome=source.target or basis.outcome), risk_data(source, places))
+    except LedgerFedError:  # raised again where the table is needed; cases may bring their own attributes
+        return True
+    return own.name in found.modalities
 
 
 def own_cohort(

@@ -14,10 +14,10 @@ from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape, regime_in_words
-from ledgerfed.tasks.risk.cohort_files import risk_data
+from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
-from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, joined_by, own_encoding
+from ledgerfed.tasks.risk.model.one_table import ATTRIBUTES, own_encoding
 from ledgerfed.tasks.risk.model.options import regime_setting
 from ledgerfed.tasks.risk.options import DESCENT, ONE_PASS, RiskPlan
 from ledgerfed.tasks.risk.partners_modalities import kept_from
@@ -37,7 +37,8 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
     source = replace(request.source, target=request.source.target or earlier.target)
     asked = risk_founder(replace(request, source=source))
     own = own_encoding(basis.encodings)
-    has_own = own is not None and _has_attributes(replace(request, source=source), basis, own.name)
+    names_columns = any(request.options.get(key) for key in ("predictors", "categories", "ignore"))
+    has_own = names_columns or has_attributes(source, request.modalities, basis)
     modalities = {
         one.name: settings_of(one, request.modalities.get(one.name, ""))
         for one in basis.encodings
@@ -62,14 +63,6 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
     )
     proposal = proposal_of(founder, request)
     return replace(proposal, table_notes=(*proposal.table_notes, *kept_notes(modalities)))
-
-
-def _has_attributes(request: Request, basis: RiskBasis, name: str) -> bool:
-    """Return whether the proposer names predictors, or has any of the earlier ones beside its outcomes."""
-    if any(request.options.get(key) for key in ("predictors", "categories", "ignore")):
-        return True
-    basis = replace(basis, outcome=request.source.target or basis.outcome)
-    return name in joined_by(basis, risk_data(request.source, request.modalities)).modalities
 
 
 def _fit(earlier: RiskDecisions) -> str:

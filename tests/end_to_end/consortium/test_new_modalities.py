@@ -11,10 +11,12 @@ import pytest
 from support.harness.node_processes import called
 
 import ledgerfed as lf
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.protocol.risk_basis import Shape
 from ledgerfed.sdk.own_files import own_files
+from ledgerfed.tasks.risk.cohort_files import own_tables
 
 PATIENTS = 120
 LABS, VITALS = {"labs": "labs.csv"}, {"vitals": "my vitals.csv"}
@@ -199,3 +201,23 @@ def test_a_forecasts_modality_is_described_by_its_variables(sites, series):
     north.propose("first", file="f.toml", purpose="Plan")
     sites.share()
     south.studies["first"].approve("by-pulse.csv", modalities={"vitals": "pulse.csv"})
+
+
+@pytest.mark.ci
+def test_a_member_without_the_predictors_beside_the_outcomes_predicts_from_its_own_modality(sites, members):
+    north, south, _ = members
+    north.propose("first", "both.csv", task="risk", purpose="Predict")
+    run_printed(refusal(sites, south, "outcomes.csv", modalities=VITALS))
+    basis = settings(sites, "first-2").basis
+    assert [*own_tables(Source("outcomes.csv"), VITALS, basis).modalities] == ["vitals"]
+    assert [*own_tables(Source("age.csv"), VITALS, basis).modalities] == ["attributes", "vitals"]
+
+
+@pytest.mark.slow
+def test_an_event_log_keeps_its_horizon_and_both_modalities(sites, members):
+    north, south, _ = members
+    north.propose("first", "outcomes.csv", task="risk", modalities=LABS, horizon=7, purpose="Predict")
+    run_printed(refusal(sites, south, "outcomes.csv", modalities=VITALS))
+    first, second = (settings(sites, name).basis for name in ("first", "first-2"))
+    assert replace(second, columns=first.columns, encodings=second.encodings[1:]) == first
+    north.studies["first-2"].approve()
