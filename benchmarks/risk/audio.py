@@ -13,6 +13,7 @@ surroundings: `esc10/001 - Dog bark/` and so on
 from __future__ import annotations
 
 import argparse
+import sys
 import warnings
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -97,7 +98,7 @@ def main() -> None:
     warnings.simplefilter("ignore", UserWarning)
     for name in asked.sets:
         rows = measured(SETS[name](asked.folder.resolve()), asked.folder / "encodings", asked.privacy)
-        print(name, pd.DataFrame(rows).agg(["mean", "min"]).round(3), sep="\n", flush=True)
+        sys.stdout.write(f"{name}\n{pd.DataFrame(rows).agg(['mean', 'min']).round(3)}\n")
 
 
 if __name__ == "__main__":

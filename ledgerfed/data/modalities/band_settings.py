@@ -14,12 +14,24 @@ import numpy as np
 
 from ledgerfed.data.modalities.durations import parse_duration
 from ledgerfed.data.modalities.encoder import Clock, Feature, Scale
+from ledgerfed.data.modalities.mfcc import FILTERS, LEAST_RATE, mfcc_names
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.recording_files import Recording
 from ledgerfed.data.modalities.waveform import SHAPES
 from ledgerfed.protocol.encoding import Settings
 
-SETTINGS: Final = ("column", "dated", "seconds", "history", "channels", "rate", "bands", "edges", "dropouts")
+SETTINGS: Final = (
+    "column",
+    "dated",
+    "seconds",
+    "history",
+    "channels",
+    "rate",
+    "bands",
+    "edges",
+    "dropouts",
+    "mfcc",
+)
 CLIP: Final = 60.0
 """A recording of up to so many seconds is a clip."""
 _DATED: Final = ("auto", "start", "end")
@@ -29,6 +41,9 @@ _PAST, _MOST_PAST = 300, 10_000
 _MOST_BANDS: Final = 128
 _SPAN: Final = 512
 """The highest frequency over the lowest, by default at most: nine octaves."""
+_USUAL_MFCC: Final = 13
+_SOUND_RATE, _SOUND_SECONDS = 8000, 0.2
+"""Mono and stereo clips get MFCCs from a telephone's rate and a syllable's length on."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +51,8 @@ class BandSettings:
     """Windows of `seconds`, each compared with the `past` windows before it; `rate` and `edges` in Hz.
 
     With `dropouts`, lost samples are looked for and left out. Federations of earlier releases lack that
-    setting, and take every number in a file for a sample.
+    setting, and take every number in a file for a sample. They lack `mfcc` too, the number of cepstral
+    coefficients, which is pinned only if there are any.
     """
 
     column: str
@@ -47,6 +63,7 @@ class BandSettings:
     rate: float
     edges: tuple[float, ...]
     dropouts: bool = False
+    mfcc: int = 0
 
     @property
     def shortest(self) -> float:
@@ -56,7 +73,7 @@ class BandSettings:
     @property
     def measured(self) -> int:
         """The number of features of one window."""
-        return len(self.channels) * (len(self.edges) - 1 + len(SHAPES))
+        return len(self.channels) * (len(self.edges) - 1 + len(SHAPES) + len(mfcc_names(self.mfcc)))
 
     @property
     def features(self) -> tuple[Feature, ...]:
@@ -66,7 +83,7 @@ class BandSettings:
             Feature(f"channel {channel}" if channel.isdecimal() else channel, name + suffix, Scale.SCORE)
             for suffix in (("", " change") if self.past else ("",))
             for channel in self.channels
-            for name in statistics
+            for name in (*statistics, *mfcc_names(self.mfcc))
         )
 
     def pinned(self) -> Settings:
@@ -80,6 +97,7 @@ class BandSettings:
             "rate": f"{self.rate:.9g}",
             "edges": [f"{edge:.9g}" for edge in self.edges],
             "dropouts": self.dropouts,
+            **({"mfcc": self.mfcc} if self.mfcc else {}),
         }
 
 
@@ -118,7 +136,20 @@ def band_settings(options: Options, recordings: Sequence[Recording] = ()) -> Ban
     if not isinstance(dropouts := given.get("dropouts", False), bool):
         options.refuse("dropouts", "true or false", dropouts)
     column = str(given.get("column", ""))
-    return BandSettings(column, dated, seconds, int(past), channels, rate, edges, dropouts)
+    is_clip = not past and min(seconds, median_low(lengths)) >= _SOUND_SECONDS
+    mfcc = _mfcc(options, rate, is_sound=is_clip and rate >= _SOUND_RATE and len(channels) <= 2)
+    return BandSettings(column, dated, seconds, int(past), channels, rate, edges, dropouts, mfcc)
+
+
+def _mfcc(options: Options, rate: float, *, is_sound: bool) -> int:
+    """Return the number of MFCCs. Settings that name their bands, as all pinned ones do, get none unasked."""
+    is_usual = is_sound and options.given.keys().isdisjoint(("edges", "bands"))
+    count = options.given.get("mfcc", _USUAL_MFCC if is_usual else 0)
+    if not str(count).isdecimal() or int(count) > FILTERS:
+        options.refuse("mfcc", f"a whole number from 0 to {FILTERS}", count)
+    if int(count) and rate < LEAST_RATE:
+        options.refuse("mfcc", f"0 at a rate below {LEAST_RATE} Hz", count)
+    return int(count)
 
 
 def _seconds(options: Options, key: str, default: float) -> float:

@@ -74,7 +74,9 @@ def _measured(recording: Recording, settings: BandSettings, ends: Numbers) -> Fl
         for column in columns:
             x = np.zeros_like(windows[:, 0]) if column is None else windows[:, column]
             lost = lost_samples(x, recording.rate) if settings.dropouts else None
-            features.append(waveform_features(x, recording.rate, settings.rate, settings.edges, lost))
+            features.append(
+                waveform_features(x, recording.rate, settings.rate, settings.edges, lost, settings.mfcc)
+            )
             shares.append(np.mean(~np.isfinite(x) if lost is None else lost, axis=1))
         rows.append(np.column_stack([*features, *shares]))
     return np.concatenate(rows)

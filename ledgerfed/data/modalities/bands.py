@@ -1,4 +1,4 @@
-"""The encoder "bands": band energies and shape statistics of sound, vibration and biosignals.
+"""The encoder "bands": band energies, shape statistics and MFCCs of sound, vibration and biosignals.
 
 Rules:
 - `ds` is a recording's start, and a case uses the last `seconds` of the samples before its own time;
@@ -43,7 +43,7 @@ _SAMPLE: Final = 200
 
 
 class BandEnergies:
-    """Log energies in bands of frequency, RMS, kurtosis, crest factor and skewness of each channel."""
+    """Log energies in bands of frequency, RMS, kurtosis, crest factor, skewness and MFCCs of each channel."""
 
     name = "bands"
 
@@ -63,7 +63,9 @@ class BandEnergies:
         plan = band_settings(Options(self.name, SETTINGS, settings, table))
         files = file_table(table, plan.column, SUFFIXES, "recordings")
         recipe = _RECIPE, plan.seconds, plan.channels, plan.rate, plan.edges, plan.dropouts
-        cache = Cache(work.cache, recipe, plan.measured + len(plan.channels))
+        cache = Cache(
+            work.cache, (*recipe, plan.mfcc) if plan.mfcc else recipe, plan.measured + len(plan.channels)
+        )
         remarks, losses = defaultdict[str, list[int]](list), dict[int, Floats]()
         used, parts, strangers = set[int](), [], []
         for row, recording, at, elapsed in recordings_in_use(files, cases, plan, remarks, work):
@@ -186,10 +188,11 @@ def _encoded(
     lacking = [name for name, has in zip(plan.channels, there, strict=True) if not has]
     others = [name for name in recording.channels if name.casefold() not in map(str.casefold, plan.channels)]
     window, most = plan.seconds * recording.rate, MOST_LOST if plan.dropouts else MOST_GAPS
+    highest = "the highest and the MFCCs" if plan.mfcc else "the highest"
     remarks = {
         f"without the channels {', '.join(lacking)}, whose features are unknown": lacking,
         f"the channels {', '.join(others)} are not used, only {', '.join(plan.channels)}": others,
-        f"sampled too slowly for the bands up to {plan.edges[-1]:g} Hz, so the highest are unknown": (
+        f"sampled too slowly for the bands up to {plan.edges[-1]:g} Hz, so {highest} are unknown": (
             recording.rate < plan.rate and USABLE * recording.rate < plan.edges[-1]
         ),
         f"a channel is flat in a case's window, or lacks over {most:.0%} of it, and so is unknown": (

@@ -18,6 +18,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.modalities.gap_filling import filled
+from ledgerfed.data.modalities.mfcc import mfcc_names, mfcc_summary
 from ledgerfed.data.series.arrays import Floats
 
 SHAPES: Final = ("rms", "kurtosis", "crest", "skewness")
@@ -34,13 +35,18 @@ _FEWEST_VALID: Final = 8
 
 
 def waveform_features(
-    stretches: Floats, recorded: float, rate: float, edges: Sequence[float], lost: Flags | None = None
+    stretches: Floats,
+    recorded: float,
+    rate: float,
+    edges: Sequence[float],
+    lost: Flags | None = None,
+    mfcc: int = 0,
 ) -> Floats:
     """Return [n, bands + 4] for stretches [n, samples]: the bands between `edges` in Hz, then `SHAPES`.
 
     All but the skewness are natural logarithms. The stretches were `recorded` at that many Hz, and are
     brought to `rate`; their `lost` samples do not count. NaN: a band is beyond what was recorded, or a
-    stretch is flat or has too many gaps.
+    stretch is flat or has too many gaps. The summaries of so many `mfcc` follow as further columns.
     """
     x, is_flat = prepared(stretches, recorded, rate, lost, drawn=True)
     valid, hertz = valid_samples(lost, x), np.array(edges)
@@ -53,7 +59,11 @@ def waveform_features(
         found[row] = np.append(_valid_energies(x[row], own, rate, hertz), _shapes(x[row, own][None]))
     if recorded < rate:
         found[:, np.flatnonzero(hertz[1:] > USABLE * recorded)] = np.nan
-    return found
+    cepstral = np.full((len(x), len(mfcc_names(mfcc))), np.nan)
+    has_all_bands = recorded >= rate or edges[-1] <= USABLE * recorded
+    for row in np.flatnonzero(~is_flat) if mfcc and has_all_bands else ():
+        cepstral[row] = mfcc_summary(x[row], valid[row], rate, edges[-1], mfcc)
+    return np.hstack([found, cepstral])
 
 
 def prepared(

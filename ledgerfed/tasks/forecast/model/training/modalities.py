@@ -183,6 +183,7 @@ def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], frequen
     suited: dict[str, dict[str, Any]] = {
         "window": {"statistics": STATISTICS, "window": window},
         "events": {"statistics": STATISTICS, "window": window},
+        "bands": {"mfcc": 0},
         "image": {"width": EMBEDDING},
     }
     found = settle(name, table, chosen)
