@@ -17,7 +17,7 @@ from ledgerfed.tasks.risk.founding import proposed
 from ledgerfed.tasks.risk.model.options import NONE
 from ledgerfed.tasks.risk.options import RiskPlan
 from ledgerfed.tasks.risk.record import RiskRecord
-from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
+from ledgerfed.tasks.transformer.model.risk_inputs import COHORT_RULES, Examples, RiskNetwork, with_waveforms
 from ledgerfed.tasks.transformer.model.risk_split import held_out, is_by_unit
 
 if TYPE_CHECKING:
@@ -44,7 +44,9 @@ def check(home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
     """Say what of a member's files is used and held out, and cut the windows; raises if one is unreadable."""
     network = RiskNetwork.from_text(builtin)
     require_among(data.modalities, network.linear.modalities, needs_units=True)
-    cohort = told_files(home, data.source, data.modalities, network.linear, tell, hidden=True)()
+    cohort = told_files(
+        home, data.source, data.modalities, network.linear, tell, hidden=True, rules=COHORT_RULES
+    )()
     with_waveforms(network, cohort, risk_data(data.source, data.modalities), work_in(home, tell))
     for line in _split_in_words(cohort, network.linear.min_events):
         tell.once("table", line)
@@ -53,7 +55,8 @@ def check(home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
 def examples(home: Path, builtin: str, data: MemberData) -> int:
     """Return the number of the member's training cases."""
     linear = RiskNetwork.from_text(builtin).linear
-    return int((~held_out(CohortFiles(data.source, data.modalities, linear, work_in(home, None))())).sum())
+    files = CohortFiles(data.source, data.modalities, linear, work_in(home, None), rules=COHORT_RULES)
+    return int((~held_out(files())).sum())
 
 
 def worker(home: Path, builtin: str, data: MemberData) -> tuple[str, Mapping[str, Any]]:
@@ -77,7 +80,7 @@ def client(
     torch.set_num_threads(1)  # its matrices are too small for more
     network, schedule = RiskNetwork.from_text(builtin), SCHEDULE.chosen(options)
     table, work = Source(**source), work_in(Path(home), None)
-    files = CohortFiles(table, places, network.linear, work)
+    files = CohortFiles(table, places, network.linear, work, rules=COHORT_RULES)
 
     @lru_cache(maxsize=1)
     def of(cohort: Cohort) -> Examples:

@@ -29,7 +29,7 @@ from ledgerfed.tasks.risk.model.units import design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_prediction
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
 from ledgerfed.tasks.transformer.model.risk_ensemble import Ensemble, comparison
-from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, with_waveforms
+from ledgerfed.tasks.transformer.model.risk_inputs import COHORT_RULES, Examples, RiskNetwork, with_waveforms
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -155,7 +155,7 @@ class TransformerRiskMember(Withdrawing):
     def _examples(self) -> Examples:
         data = self.data
         work = work_in(self.directory, self.tell)
-        cohort = own_cohort(data.source, data.modalities, self.basis, work)
+        cohort = own_cohort(data.source, data.modalities, self.basis, work, COHORT_RULES)
         return with_waveforms(self._network, cohort, risk_data(data.source, data.modalities), work)
 
     @cached_property

@@ -81,7 +81,7 @@ def test_a_patient_with_any_cases_changes_one_sum_by_the_sensitivity_at_most(see
 @pytest.mark.ci
 def test_one_patient_does_not_tip_the_check_for_other_units_for_all():
     basis, (outcomes, tables) = hospitals()[0], sites(1, 41)
-    tables["labs"]["sodium"] = [140.0] * 20 + [400.0] * 21
+    tables["labs"]["sodium"] = [140.0] * 20 + [1000.0] * 21
     read = [read_cohort(RiskData(part, tables), basis) for part in (outcomes, outcomes[:-1])]
     assert [bool(cohort.left_out) for cohort in read] == [True, False]
     befores = [before for before, _, _ in federation().sums]

@@ -24,7 +24,13 @@ from ledgerfed.tasks.risk.model.data import RiskData, encode_all, labelled, note
 from ledgerfed.tasks.risk.model.follow_up import follow_up_notes
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.risk.model.one_table import joined_by
-from ledgerfed.tasks.risk.model.other_units import AS_MISSING, in_wrong_units, is_suspected, levels, questions
+from ledgerfed.tasks.risk.model.other_units import (
+    AS_MISSING,
+    counted_as_missing,
+    is_suspected,
+    levels,
+    questions,
+)
 from ledgerfed.tasks.risk.model.row_identity import by_content
 from ledgerfed.tasks.risk.model.units import Design, design_of
 from ledgerfed.tasks.risk.model.withdrawn_cases import for_training
@@ -158,7 +164,7 @@ def cohort_of(
     known = {(name, one.variable) for name in encoded for one in encoded[name].features}
     vouched = {variable for variable in known if plain(variable[1]) in confirmed}
     asked = levels(basis, without(encoded, vouched), outcomes.cases.units)
-    wrong = in_wrong_units(asked) if rules.fits_unlike_sites else [one for one in asked if one.is_off]
+    wrong = counted_as_missing(asked, rules)
     left_out = frozenset(one.variable for one in wrong)
     used = [one for one in asked if one.variable not in left_out and is_suspected(one)]
     notes = [

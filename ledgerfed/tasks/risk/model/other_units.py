@@ -3,12 +3,12 @@
 Rules:
 - a variable is suspected if its median is off by a factor, and too far away for other patients. Most stay in
   use, since the member may run at another operating point;
-- one that is off by a factor of two (`checks.off_by_a_factor`) counts as missing if the factor is GROSS, or
-  if another temperature scale brings its median CLOSER times nearer to the centre. Where a public range
-  leaves it open whether it is off, the factor must be twice GROSS;
-- it also counts as missing if its spread is off by a like factor, unless WITNESSES other variables lie apart
-  for each one that is off: another unit moves one variable, and another operating point many. They do not
-  excuse a median that another temperature scale brings half as much nearer.
+- a note suggests a conversion only if it exists (`conversions`), and fits the values;
+- one that is off by a factor of two (`checks.off_by_a_factor`) counts as missing if a conversion of its own
+  quantity fits, or if the factor is GROSS. Where a public range leaves it open whether it is off, the factor
+  must be twice that;
+- a variable that lies FAR out without either shows another operating point. At such a member, factors up to
+  IMPLAUSIBLE stay in use: a pump may vibrate ten times as much as another.
 
 Internal: it may change in any release.
 """
@@ -27,15 +27,16 @@ from ledgerfed.data.modalities.encoder import Encoded, Texts
 from ledgerfed.data.modalities.other_names import toml_key
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.versions import Rules
 from ledgerfed.tasks.risk.model.checks import FAR, FEWEST_UNITS, Variable, leading, off_by_a_factor, usual
+from ledgerfed.tasks.risk.model.conversions import TEMPERATURES, Conversion, conversions_of
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, standardised
 
 AS_MISSING: Final = "Until then it counts as missing here"
 GROSS: Final = 5.0
+IMPLAUSIBLE: Final = 30.0
 WITNESSES: Final = 2
 CLOSER: Final = 10.0
-TEMPERATURES: Final = ((1 / 1.8, -32 / 1.8), (1.8, 32.0), (1.0, -273.15), (1.0, 273.15))
-"""The factors and offsets between degrees Celsius and degrees Fahrenheit or kelvins."""
 HOTTEST: Final = 1000.0
 """Beyond it the offsets hardly count, and any factor near 1.8 would look like a temperature."""
 LEAST_FACTOR: Final = 1.2
@@ -79,11 +80,33 @@ class Level:
         return self.is_off or off_by_a_factor(replace(self.column, coarse=False), self.values) is not None
 
     @cached_property
-    def as_temperature(self) -> tuple[float, float, float]:
-        """How many times nearer the best of TEMPERATURES brings the median, with its factor and offset."""
+    def nearer_as_temperature(self) -> float:
+        """How many times nearer to the centre the best of TEMPERATURES brings the median."""
         if abs(self.median) > HOTTEST:
-            return 1.0, 1.0, 0.0
-        return max((self.placed()[0] / max(1.0, self.placed(*one)[0]), *one) for one in TEMPERATURES)
+            return 1.0
+        return self.placed()[0] / max(1.0, min(self.placed(t.factor, t.offset)[0] for t in TEMPERATURES))
+
+    @cached_property
+    def conversion(self) -> Conversion | None:
+        """The first conversion that makes values which lie apart look like the federation's."""
+        if self.placed()[0] <= APART:
+            return None
+        return next(filter(self._fits, conversions_of(self.variable[1])), None)
+
+    def _fits(self, conversion: Conversion) -> bool:
+        distance, spread = self.placed(conversion.factor, conversion.offset)
+        slack = 2 if self.column.coarse else 1
+        has_like_spread = 1 / (2 * slack) < spread < 2 * slack
+        if conversion.offset:
+            is_nearer = abs(self.median) <= HOTTEST and self.placed()[0] > CLOSER * max(1 / 2, distance)
+            return is_nearer and (conversion.is_named or (has_like_spread and distance < FAR))
+        most = 2 if conversion.is_named else _SAME
+        return has_like_spread and distance < APART and 1 / most < self.factor * conversion.factor < most
+
+    def exceeds(self, factor: float) -> bool:
+        """Return whether the median is off by this factor; by twice that, if it only may be off."""
+        factor *= 1 if self.is_off else 2
+        return self.may_be_off and not 1 / factor < self.factor < factor
 
     def placed(self, factor: float = 1.0, offset: float = 0.0) -> tuple[float, float]:
         """Return the median's distance from the centre, and the spread, in scales after a conversion."""
@@ -105,17 +128,34 @@ def levels(basis: RiskBasis, encoded: Mapping[str, Encoded], units: Texts | None
     return found
 
 
+def counted_as_missing(found: Sequence[Level], rules: Rules) -> list[Level]:
+    """Return those of a member's variables that it does not train on, under its federation's rules."""
+    if not rules.fits_unlike_members:
+        return in_wrong_units(found) if rules.fits_unlike_sites else [one for one in found if one.is_off]
+    has_moved = any(one.placed()[0] > FAR and not (one.conversion or one.exceeds(GROSS)) for one in found)
+    return [one for one in found if _has_known_unit(one) or one.exceeds(IMPLAUSIBLE if has_moved else GROSS)]
+
+
+def _has_known_unit(one: Level) -> bool:
+    """Return whether a variable is off, and a temperature scale or a unit of its own quantity explains it."""
+    found = one.conversion
+    return one.may_be_off and found is not None and (found.is_named or found in TEMPERATURES)
+
+
 def in_wrong_units(found: Sequence[Level]) -> list[Level]:
-    """Return those of a member's variables that another unit explains, and no operating point."""
+    """Return the variables that a prediction asks about, and that count as missing under rules 8.
+
+    They are off by GROSS, or CLOSER times nearer as a temperature. Or their spread is off like their median,
+    unless WITNESSES others lie apart for each; these do not excuse one that is half as much nearer.
+    """
     off = [one for one in found if one.is_off]
     apart = sum(one.placed()[0] > APART + one.column.coarse / 2 for one in found if off and not one.is_off)
     has_moved = apart >= WITNESSES * len(off)
 
     def is_wrong(one: Level) -> bool:
-        gross = GROSS if one.is_off else 2 * GROSS
-        if not 1 / gross < one.factor < gross:
+        if one.exceeds(GROSS):
             return True
-        nearer = one.as_temperature[0]
+        nearer = one.nearer_as_temperature
         return one.is_off and (
             nearer > CLOSER or (_is_scaled(one) and (not has_moved or nearer > CLOSER / 2))
         )
@@ -125,7 +165,7 @@ def in_wrong_units(found: Sequence[Level]) -> list[Level]:
 
 def is_suspected(one: Level) -> bool:
     """Return whether a member should say if a variable has the federation's unit."""
-    return one.may_be_off or _has_small_factor(one)
+    return one.may_be_off or _has_small_factor(one) or (one.units >= FEWEST_UNITS and bool(one.conversion))
 
 
 def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: str = "") -> Iterator[str]:
@@ -140,9 +180,8 @@ def questions(suspects: Sequence[Level], origins: Mapping[str, str], meanwhile: 
         key = toml_key(first.variable[1])
         line = (
             f"{origins[name]}: {first.variable[1]!r} has a median of {first.median:.4g}, and the federation "
-            f"expects about {usual(first.column):.4g}; convert it in the column settings"
-            f"{_conversion(first)}, or if it has the federation's unit, write {key} = "
-            "{unit_confirmed = true} there"
+            f"expects about {usual(first.column):.4g}; {_remedy(first)}. If it has the federation's unit, "
+            f"write {key} = {{unit_confirmed = true}} there"
         )
         more = ", ".join(
             f"{one.variable[1]!r} ({one.median:.3g} for {usual(one.column):.3g})" for one in others
@@ -161,16 +200,13 @@ def _only_zeros(one: Level, *, is_missing: bool) -> str:
     )
 
 
-def _conversion(one: Level) -> str:
+def _remedy(one: Level) -> str:
     key = toml_key(one.variable[1])
-    nearer, factor, offset = one.as_temperature
     if one.median == 0:
-        return f", if 0 means not measured by {key} = {{missing = [0]}}"
-    if nearer > CLOSER / 2:
-        return f", if it is a temperature by {key} = {{factor = {factor:.5g}, offset = {offset:.5g}}}"
-    if one.factor <= 0:
-        return ""
-    return f" by {key} = {{factor = F}}, with the units' exact F, here about {1 / one.factor:.2g}"
+        return f"if 0 means not measured, write {key} = {{missing = [0]}} in the column settings"
+    if (found := one.conversion) is None:
+        return "convert it in the column settings if it has another unit"
+    return f"convert it in the column settings by {key} = {found.setting} if {found.condition}"
 
 
 def _is_scaled(one: Level) -> bool:

@@ -21,6 +21,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.versions import RULES_8
 from ledgerfed.tasks.network.clients.learner import Vector
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, read_tables, theirs
@@ -32,6 +33,8 @@ Inputs = Mapping[str, Samples]
 """The values [cases, steps, channels] of each branch by name; NaN is missing."""
 WAVEFORM: Final = "waveform of "
 FEATURES: Final = "features of "
+COHORT_RULES: Final = RULES_8
+"""They decide which variables count as missing. A network pins no others, so a change moves its risks."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -57,7 +57,7 @@ from ledgerfed.tasks.risk.simulation.sites import (
     one_thread,
 )
 from ledgerfed.tasks.transformer.model.risk_ensemble import TRANSFORMER, Ensemble, comparison
-from ledgerfed.tasks.transformer.model.risk_inputs import Examples, RiskNetwork, selected
+from ledgerfed.tasks.transformer.model.risk_inputs import COHORT_RULES, Examples, RiskNetwork, selected
 from ledgerfed.transport.links import DEGREE, FULL
 
 if TYPE_CHECKING:
@@ -117,7 +117,9 @@ def simulate_risk_transformer(
         read = as_pinned(read, linear)
         network = RiskNetwork.of(linear)
         waveforms = network.waveforms(read.tables, read.outcomes.cases, work)
-    cohorts = {name: member_cohort(linear, read, name, cases) for name, cases in members.items()}
+    cohorts = {
+        name: member_cohort(linear, read, name, cases, rules=COHORT_RULES) for name, cases in members.items()
+    }
     examples = {
         name: Examples(network, cohorts[name], selected(waveforms, members[name])) for name in members
     }
