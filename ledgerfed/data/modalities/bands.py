@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
@@ -29,6 +30,7 @@ from ledgerfed.data.modalities.file_table import (
     newest,
     unused,
 )
+from ledgerfed.data.modalities.mfcc import is_steady
 from ledgerfed.data.modalities.options import Options
 from ledgerfed.data.modalities.recording_files import SUFFIXES, Recording, open_recording
 from ledgerfed.data.modalities.waveform import MOST_GAPS, MOST_LOST, USABLE
@@ -40,6 +42,8 @@ _RECIPE: Final = "bands 2"
 """Changes whenever a window's features do, so that no cache holds old ones."""
 _SAMPLE: Final = 200
 """So many of the founder's recordings decide the defaults."""
+_HEARD: Final = 10
+"""So many seconds of each are read for that."""
 
 
 class BandEnergies:
@@ -52,7 +56,11 @@ class BandEnergies:
         options = Options(self.name, SETTINGS, {"dropouts": True, **chosen}, table)
         files = file_table(table, str(chosen.get("column", "")), SUFFIXES, "recordings")
         rows = range(0, len(files), -(-len(files) // _SAMPLE))
-        return band_settings(options, [_opened(files, row) for row in rows]).pinned()
+        plan = band_settings(options, [_opened(files, row) for row in rows])
+        has_default_mfcc = plan.mfcc and "mfcc" not in chosen
+        if has_default_mfcc and 2 * sum(_is_steady(files, row) for row in rows) > len(rows):
+            plan = replace(plan, mfcc=0)
+        return plan.pinned()
 
     def weights(self, settings: Settings) -> str:  # noqa: ARG002
         """Return "": there are no weights."""
@@ -120,6 +128,13 @@ def ends_of(recording: Recording, elapsed: Floats) -> Numbers:
 def _opened(files: FileTable, row: int) -> Recording:
     with files.blaming(row):
         return open_recording(files.path(row))
+
+
+def _is_steady(files: FileTable, row: int) -> bool:
+    recording = _opened(files, row)
+    with files.blaming(row):
+        samples = recording.read(0, min(recording.samples, round(_HEARD * recording.rate)))
+    return is_steady(samples, recording.rate)
 
 
 def _without_channels(files: FileTable, row: int, plan: BandSettings) -> InvalidValueError:

@@ -25,11 +25,24 @@ _SUMMARIES: Final = ("mean", "std", "delta mean", "delta std")
 _FLOOR: Final = 1e-8
 """Silence counts as 80 dB below the clip's peak."""
 _AT_ONCE: Final = 1024
+_STEADY: Final = 3.0
+"""Decibels: a factor of two in power."""
 
 
 def mfcc_names(count: int) -> list[str]:
     """Return the names of the values of `mfcc_summary`."""
     return [f"mfcc {k} {summary}" for summary in _SUMMARIES for k in range(count)]
+
+
+def is_steady(samples: Floats, rate: float) -> bool:
+    """Return whether the level of [samples, channels] hardly varies from frame to frame; gaps do not count.
+
+    The spectrum describes such a signal, as that of a running machine, and MFCCs only add noise to a fit.
+    """
+    frame = max(round(FRAME * rate), 2)
+    frames = samples[: len(samples) // frame * frame].reshape(-1, frame, samples.shape[1])
+    power = frames[np.isfinite(frames).all(axis=(1, 2))].var(axis=1).sum(axis=1)
+    return not power.any() or bool(np.std(10 * np.log10(power[power > 0])) < _STEADY)
 
 
 def mfcc_summary(x: Floats, valid: Flags, rate: float, highest: float, count: int) -> Floats:

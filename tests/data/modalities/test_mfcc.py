@@ -12,6 +12,7 @@ from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.errors import InvalidValueError
 
 NOISE = np.random.default_rng(0).normal(0, 0.1, 4000)
+FADING = NOISE * np.geomspace(1, 0.01, len(NOISE))
 
 
 def clips(folder, rate=8000, **waves):
@@ -21,7 +22,7 @@ def clips(folder, rate=8000, **waves):
 
 
 def mfccs(folder, **waves):
-    return named(encoded(clips(folder, **waves), cases(*waves))).filter(like="mfcc")
+    return named(encoded(clips(folder, **waves), cases(*waves), mfcc=13)).filter(like="mfcc")
 
 
 def test_a_rising_tone_differs_from_a_falling_one(tmp_path):
@@ -46,7 +47,7 @@ def test_lost_samples_do_not_count_and_flat_or_tiny_clips_are_unknown(tmp_path):
 
 
 def test_stored_settings_keep_their_features_also_in_a_successor_and_beside_a_cache(tmp_path):
-    table, work = clips(tmp_path, a=NOISE), Work(cache=tmp_path / "cache")
+    table, work = clips(tmp_path, a=FADING), Work(cache=tmp_path / "cache")
     new = settle("media", table)
     stored = replace(new, settings={key: value for key, value in new.settings.items() if key != "mfcc"})
     assert settle("media", table, stored.settings) == settle("media", table, {"mfcc": 0}) == stored
@@ -55,14 +56,14 @@ def test_stored_settings_keep_their_features_also_in_a_successor_and_beside_a_ca
 
 
 @pytest.mark.parametrize(
-    ("rate", "wave"), [(4000, NOISE), (8000, NOISE[:800]), (8000, np.c_[NOISE, NOISE, NOISE]), (48000, NOISE)]
+    ("rate", "wave"), [(8000, NOISE), (4000, FADING), (48000, FADING), (8000, np.c_[FADING, FADING, FADING])]
 )
-def test_slow_signals_snippets_and_arrays_of_sensors_get_none_by_default(tmp_path, rate, wave):
+def test_steady_or_slow_signals_snippets_and_arrays_of_sensors_get_none_by_default(tmp_path, rate, wave):
     assert "mfcc" not in settle("media", clips(tmp_path, rate, a=wave)).settings
 
 
 def test_a_member_that_samples_too_slowly_has_none_and_is_told(tmp_path):
-    by = settle("media", clips(tmp_path, a=NOISE))
+    by = settle("media", clips(tmp_path, a=FADING))
     found = encoded(clips(tmp_path, 4000, b=NOISE), cases("b"), by)
     assert named(found).filter(like="mfcc").isna().all(axis=None)
     assert "the MFCCs are unknown" in notes(found)
