@@ -64,6 +64,24 @@ def test_no_conversion_of_another_quantity_or_with_another_spread_is_suggested(c
     assert "factor" not in note
 
 
+@pytest.mark.parametrize(("factor", "missing"), [(1, set()), (3, set()), (100, {("log", "vibration")})])
+def test_a_variable_that_is_mostly_zero_is_judged_by_its_upper_quartile(factor, missing):
+    rows = generated(100).eval("vibration = vibration * (unique_id % 3 == 0)")
+    outcomes, rows = rows[["unique_id", "y"]], rows.drop(columns="y")
+    basis = propose_basis(RiskData(outcomes, {"log": rows}), RiskOptions())[0]
+    found = read_cohort(RiskData(outcomes, {"log": rows.assign(vibration=rows.vibration * factor)}), basis)
+    assert found.left_out == missing
+    assert any("upper quartile" in note for note in found.notes) == bool(missing)
+
+
+@pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::UserWarning")
+def test_a_wrong_unit_does_not_become_the_regime_of_a_member_with_other_effects():
+    rows = generated(1200).eval("member = unique_id % 4")
+    rows = rows.mask(rows.member == 3, rows.assign(age=rows.age * 12, flow=240 - rows.flow), axis=0)
+    assert any("in months for years" in note for note in lf.simulate_risk(rows).notes)
+
+
 @pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.mark.parametrize("privacy", ["open", "secure-sum"])

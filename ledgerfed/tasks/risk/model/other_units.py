@@ -8,7 +8,9 @@ Rules:
   quantity fits, or if the factor is GROSS. Where a public range leaves it open whether it is off, the factor
   must be twice that;
 - a variable that lies FAR out without either shows another operating point. At such a member, factors up to
-  IMPLAUSIBLE stay in use: a pump may vibrate ten times as much as another.
+  IMPLAUSIBLE stay in use: a pump may vibrate ten times as much as another;
+- no factor moves a median of 0. Such a variable counts as missing if its upper quartile is twice GROSS times
+  the value one scale above the centre.
 
 Internal: it may change in any release.
 """
@@ -103,6 +105,13 @@ class Level:
         most = 2 if conversion.is_named else _SAME
         return has_like_spread and distance < APART and 1 / most < self.factor * conversion.factor < most
 
+    @cached_property
+    def is_off_above_zeros(self) -> bool:
+        """Whether the median is 0, and a quarter of the values are far too large."""
+        if self.median or not (quartile := np.quantile(self.values, [0.75]))[0] > 0:
+            return False
+        return bool(standardised(self.column, quartile / (2 * GROSS))[0] > 1)
+
     def exceeds(self, factor: float) -> bool:
         """Return whether the median is off by this factor; by twice that, if it only may be off."""
         factor *= 1 if self.is_off else 2
@@ -117,7 +126,14 @@ class Level:
 
 def levels(basis: RiskBasis, encoded: Mapping[str, Encoded], units: Texts | None = None) -> list[Level]:
     """Return each measured variable that has enough values; `units` [n] are those of the cases."""
-    columns = {(c.modality, c.feature): c for c in basis.columns if c.shape is Shape.LINEAR}
+    return levels_among(basis.columns, encoded, units)
+
+
+def levels_among(
+    offered: Sequence[Column], encoded: Mapping[str, Encoded], units: Texts | None = None
+) -> list[Level]:
+    """Return the `levels` for columns that are no basis yet."""
+    columns = {(c.modality, c.feature): c for c in offered if c.shape is Shape.LINEAR}
     found = []
     for name, modality in encoded.items():
         for k, feature in leading(modality):
@@ -133,7 +149,8 @@ def counted_as_missing(found: Sequence[Level], rules: Rules) -> list[Level]:
     if not rules.fits_unlike_members:
         return in_wrong_units(found) if rules.fits_unlike_sites else [one for one in found if one.is_off]
     has_moved = any(one.placed()[0] > FAR and not (one.conversion or one.exceeds(GROSS)) for one in found)
-    return [one for one in found if _has_known_unit(one) or one.exceeds(IMPLAUSIBLE if has_moved else GROSS)]
+    most = IMPLAUSIBLE if has_moved else GROSS
+    return [one for one in found if _has_known_unit(one) or one.exceeds(most) or one.is_off_above_zeros]
 
 
 def _has_known_unit(one: Level) -> bool:
@@ -202,6 +219,9 @@ def _only_zeros(one: Level, *, is_missing: bool) -> str:
 
 def _remedy(one: Level) -> str:
     key = toml_key(one.variable[1])
+    if one.is_off_above_zeros:
+        quartile = np.quantile(one.values, 0.75)
+        return f"its upper quartile is {quartile:.4g}, so convert it in the column settings"
     if one.median == 0:
         return f"if 0 means not measured, write {key} = {{missing = [0]}} in the column settings"
     if (found := one.conversion) is None:

@@ -4,7 +4,8 @@ Rules:
 - a product has the units that its feature has at its point, since a sensor may vary far less there than
   between the points. It has the shared units where no source runs at the point, or they are given by hand;
 - shared units are widened to cover points at which the founder does not run. Those of a variable that is off
-  by a factor there are not, but for the regime's own, so that a wrong unit is still found.
+  by a factor there are not, but for the regime's own, so that a wrong unit is still found;
+- the search takes no variable for the regime whose points are one member's wrong unit.
 
 Internal: it may change in any release.
 """
@@ -23,10 +24,12 @@ from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk_basis import AUTO, Column, Point, Shape, regime_in_words
-from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, off_by_a_factor
+from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, Variable, off_by_a_factor
 from ledgerfed.tasks.risk.model.offers import Offer
 from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, candidates_of
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions, read_regime, regime_setting
+from ledgerfed.tasks.risk.model.other_units import counted_as_missing, levels_among
 from ledgerfed.tasks.risk.model.regime import Regime, Sample, found_regime, named_regime
 from ledgerfed.tasks.risk.model.units import FLAG_SCALE, as_range, column_of, rounded_units, standardised
 
@@ -114,7 +117,19 @@ def _regime(founding: Founding, columns: Sequence[Column]) -> Regime | None:
         units=founding.outcomes.cases.units,
         doubted={(one[0].modality, one[1].variable) for one in read if _is_doubted(*one, sources[1:])},
     )
+    mistaken = {*_in_other_units(founding, columns)}
+    candidates = [one for one in candidates if (one.modality, one.variable) not in mistaken]
     return found_regime(sample, candidates, sources, coarse=founding.coarse)
+
+
+def _in_other_units(founding: Founding, columns: Sequence[Column]) -> Iterator[Variable]:
+    """Yield the variables that would count as missing at a partner, and that a conversion explains."""
+    for own in founding.sources[1:]:
+        encoded = {
+            n: replace(e, values=e.values[own], present=e.present[own]) for n, e in founding.encoded.items()
+        }
+        missing = counted_as_missing(levels_among(columns, encoded), RULES_9)
+        yield from (one.variable for one in missing if one.conversion)
 
 
 def _is_doubted(column: Column, feature: Feature, values: Floats, sources: Sequence[Flags]) -> bool:
