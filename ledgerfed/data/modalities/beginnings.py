@@ -19,6 +19,7 @@ GAPS: Final = 1.5
 SHARE: Final = 0.05
 """Or this share of the time from then to the case."""
 CHANCE: Final = 1e-4
+FEWEST_GAPS: Final = 4
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -46,6 +47,11 @@ class Beginnings:
         found = times[ranges.low], times[ranges.high - 1], gaps, -ranges.least(-steps)
         first, last, gaps, longest = (history.spread(one)[0] for one in found)
         return cls(np.where(np.isfinite(cases.times), cases.times - delay, last), first, last, gaps, longest)
+
+    @property
+    def is_regular(self) -> Flags:
+        """Which logs are written at a steady rate: of several gaps, none is much longer than their mean."""
+        return (self.gaps >= FEWEST_GAPS) & (self.longest * self.gaps <= GAPS * (self.last - self.first))
 
     def is_after(self, start: Floats, step: float) -> Flags:
         """Return which logs begin after `start` [n]; `step` is the gap of a log that has a single time."""

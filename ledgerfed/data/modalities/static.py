@@ -18,7 +18,8 @@ from ledgerfed.data.modalities.variables import Variable, Variables, variables_o
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Settings
 
-_SETTINGS: Final = ("variables", "categories", "levels", "flags", "ordered", "missing", BOUNDS)
+INDICATORS: Final = "indicators"
+_SETTINGS: Final = ("variables", "categories", "levels", "flags", "ordered", "missing", INDICATORS, BOUNDS)
 
 
 class StaticAttributes:
@@ -46,6 +47,10 @@ class StaticAttributes:
         if not set(flags) <= set(numbers):
             options.refuse("flags", "variables that hold 0 and 1", flags)
         pinned = {"variables": variables, "levels": levels, "flags": flags, **missing}
+        if INDICATORS in chosen:
+            if not set(indicators := options.names(INDICATORS)) <= set(numbers):
+                options.refuse(INDICATORS, "variables that hold numbers", indicators)
+            pinned[INDICATORS] = indicators
         return pinned | ({"ordered": ordered} if ordered else {})
 
     def weights(self, settings: Settings) -> str:  # noqa: ARG002
@@ -69,7 +74,29 @@ class StaticAttributes:
             bounds=chosen_bounds(options),
         )
         encoded = encode_variables(found, cases, plan, work)
-        return replace(encoded, notes=(*encoded.notes, *cleared_flags(encoded, flags, table.origin)))
+        encoded = replace(encoded, notes=(*encoded.notes, *cleared_flags(encoded, flags, table.origin)))
+        return _with_indicators(encoded, found, options.names(INDICATORS))
+
+
+class Indicator(Feature):
+    """A missing indicator; unlike other flags, it is no value or level of its variable."""
+
+
+def indicator_of(variable: str) -> Indicator:
+    """Return the flag that is 1 where an attribute has no value."""
+    return Indicator(variable, "missing", Scale.FLAG)
+
+
+def _with_indicators(encoded: Encoded, found: Variables, names: Sequence[str]) -> Encoded:
+    """Return the features with the indicators of these attributes, unknown where a table lacks the column."""
+    if not names:
+        return encoded
+    places = {feature.name: k for k, feature in enumerate(encoded.features)}
+    has_column = np.array([found.is_long or found.find(name) is not None for name in names])
+    is_empty = np.isnan(encoded.values[:, [places[name] for name in names]])
+    indicators = np.where(encoded.present[:, None] & has_column, is_empty, np.nan)
+    features = (*encoded.features, *map(indicator_of, names))
+    return replace(encoded, features=features, values=np.hstack([encoded.values, indicators]))
 
 
 def _ordered(found: Variables, options: Options) -> list[str]:

@@ -95,7 +95,7 @@ def _with_predictors(earlier: ModalitySettings, options: Mapping[str, Any]) -> M
             raise ConfigurationError(
                 f"the earlier study has no predictor {name!r} to ignore, only {', '.join(known.values())}"
             )
-    for key in filter(chosen.__contains__, _OF_VARIABLES):
+    for key in filter(chosen.__contains__, (*_OF_VARIABLES, "indicators")):
         gone = {*map(plain, ignored if key == "variables" else [*ignored, *categories])}
         kept = [name for name in chosen[key] if plain(name) not in gone]
         chosen[key] = {name: chosen[key][name] for name in kept} if isinstance(chosen[key], Mapping) else kept

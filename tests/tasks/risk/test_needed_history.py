@@ -138,7 +138,8 @@ def test_beside_a_whole_modality_a_cut_one_is_doubted_and_a_late_measurement_is_
 def test_without_a_horizon_an_entry_gives_the_doubt_and_another_column_of_that_name_is_ignored():
     basis = basis_of(outcomes=LOG.assign(ds=95, y=LIVES < 120), horizon="")
     assert "all rows since the entry" in said(basis, {"a": rows(86)}, ds=95, entry=1)[0]
-    assert said(basis, {"a": rows(86)}, ds=95, entry="emergency") == ("", [])
+    assert said(basis, {"a": rows(1)}, ds=95, entry="emergency") == ("", [])
+    assert "no 'entry' says" in said(basis, {"a": rows(86)}, ds=95, entry="emergency")[0]
 
 
 def test_a_table_of_events_is_judged_by_its_rows_with_times():

@@ -14,6 +14,7 @@ from ledgerfed.data.modalities.encode import encode, has_codes_outside, settle
 from ledgerfed.data.modalities.encoder import Cases, Clock, Encoded, Feature, Flags, Scale, Work
 from ledgerfed.data.modalities.event_log import default_every
 from ledgerfed.data.modalities.outcomes import Outcomes
+from ledgerfed.data.modalities.static import INDICATORS, indicator_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
@@ -23,7 +24,8 @@ from ledgerfed.tasks.risk.model.baseline import KNOTS
 from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.code_bounds import with_bounds
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
-from ledgerfed.tasks.risk.model.default_window import with_window
+from ledgerfed.tasks.risk.model.default_indicators import with_indicators
+from ledgerfed.tasks.risk.model.default_window import with_steady_statistics, with_window
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
 from ledgerfed.tasks.risk.model.kept_columns import kept_offers, kept_units, with_kept_predictors, with_regime
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
@@ -85,7 +87,8 @@ def survey(
 ) -> Survey:
     """Read the sources, choose each modality's encoder, and encode.
 
-    With a horizon and `from_entry`, the hazard depends on the time since entry, and long logs get a window.
+    With `from_entry`, a hazard depends on the time since entry, long logs get a window, and attributes that
+    are often missing get an indicator, unless the model is plain.
     """
     own, chosen, notes = chosen_modality(options.encoders), dict(options.encoders), list[str]()
     roles = roles_of(data, options.outcome, options.horizon, member_col)
@@ -109,7 +112,18 @@ def survey(
     outcomes = labelled(
         data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry, encodings=encodings
     )
+    if from_entry and not horizon:
+        encodings = tuple(
+            with_steady_statistics(e, tables[e.name], chosen.get(e.name), outcomes.cases) for e in encodings
+        )
     encoded = encode_all(encodings, tables, outcomes.cases, work)
+    if from_entry and not options.is_plain:
+        marked = [
+            with_indicators(e, encoded[e.name], outcomes, options.units.get(e.name, ())) for e in encodings
+        ]
+        changed, encodings = [one for one in marked if one not in encodings], tuple(marked)
+        again = encode_all(changed, {e.name: tables[e.name] for e in changed}, outcomes.cases, work)
+        encoded = {**encoded, **again}
     encoded = without_lacking(encodings, tables, encoded, outcomes.cases.units, outcomes.members)
     return Survey(
         replace(options, horizon=horizon, every=every), tables, outcomes, encodings, encoded, tuple(notes)
@@ -130,7 +144,7 @@ def basis_of(
     for encoding in found.encodings:
         modality, origin = found.encoded[encoding.name], found.tables[encoding.name].origin
         columns = _columns(encoding.name, modality, sources, options, coarse=coarse)
-        columns = kept_units(encoding.name, options, coarse=coarse) | columns
+        columns = _indicator_units(encoding) | kept_units(encoding.name, options, coarse=coarse) | columns
         offers += offers_of(encoding, modality, columns, options, sources[0] if sources else None)
         used = {f.variable for f in modality.features if f.name in columns}
         if unused := [*dict.fromkeys(f.variable for f in modality.features if f.variable not in used)]:
@@ -193,6 +207,12 @@ def _described(name: str, options: RiskOptions, clock: Clock) -> tuple[Encoding,
     columns = _columns(name, modality, (), options, coarse=False)
     offers = [*offers_of(encoding, modality, columns, options, None)]
     return with_bounds(encoding, modality, [*columns.values()]), offers
+
+
+def _indicator_units(encoding: Encoding) -> dict[str, Column]:
+    """Return units for the missing indicators, since a value may be missing only at the partners."""
+    names = (indicator_of(variable).name for variable in encoding.settings.get(INDICATORS, ()))
+    return {name: Column(encoding.name, name, "0", FLAG_SCALE, flag=True) for name in names}
 
 
 def _intercepts(found: Survey) -> int:

@@ -16,6 +16,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
+from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk_basis import Point
@@ -90,7 +91,7 @@ def candidates_of(encoding: Encoding, modality: Encoded) -> Iterator[Candidate]:
     """Yield a modality's categories, and each other variable by its first feature that is a value of it."""
     places: dict[str, list[int]] = {}
     for k, feature in enumerate(modality.features):
-        if feature.scale is Scale.FLAG:
+        if feature.scale is Scale.FLAG and not isinstance(feature, Indicator):
             places.setdefault(feature.variable, []).append(k)
         elif feature.scale is not Scale.EMBEDDING and feature.statistic in LEVELS:
             places.setdefault(feature.variable, [k])

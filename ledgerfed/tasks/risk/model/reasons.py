@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
+from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.checks import Variable
@@ -52,6 +53,8 @@ def reasons(basis: RiskBasis, encoded: Mapping[str, Encoded], design: Design, te
 def _in_words(modality: str, feature: Feature, value: float) -> str:
     if feature.scale is Scale.EMBEDDING:
         return modality
+    if isinstance(feature, Indicator):
+        return f"{feature.variable} is {'missing' if value else 'recorded'}"
     if feature.scale is Scale.FLAG:
         return feature.name if value else f"not {feature.name}"
     if feature.statistic == "count":

@@ -7,7 +7,8 @@ Rules:
 - where another modality reaches back so far, a late first row may be a late first measurement. It then counts
   only if the rows are too dense for that;
 - a stated entry tells a cut log from a young unit. Without one, a log that is shorter than a window gets a
-  doubt if its times are numbers and do not begin at 0, and a note if they are dates;
+  doubt if its times are numbers and do not begin at 0, and a note if they are dates. A model that needs all
+  rows gives the same doubt;
 - a hazard that depends on the time since entry takes the first row for an entry that is not stated. So there
   any log of numbers that does not begin at 0 gets a doubt, and one of dates a note if it is hardly longer
   than the window;
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 UNKNOWN: Final = -np.inf
-"""The entry of a unit whose log may have been cut; it is judged against windows only."""
+"""The entry of a unit whose log may have been cut."""
 HARDLY: Final = 1.25
 """A log of up to so many windows may have been cut to the window."""
 
@@ -135,7 +136,8 @@ def _short(
     """Yield each log with the cases [n] for which it is too short; none is where the `entry` [n] is NaN."""
     for log in logs:
         start = np.maximum(entry, log.opens)
-        start[start == UNKNOWN] = np.nan
+        if basis.knots or log.table.clock is not Clock.NUMBERS:
+            start[start == UNKNOWN] = np.nan
         if log.table.clock is Clock.NUMBERS:
             start[(entry == UNKNOWN) & (start < 0)] = 0
         reach_back = [~np.isnan(one.rows.first) & ~one.rows.is_after(start, one.step) for one in logs]

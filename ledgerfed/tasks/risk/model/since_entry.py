@@ -67,7 +67,7 @@ def with_entry(
     is_own = log is not None and log.has_same_ids
     entries = {**(logged if is_own else {}), **_stated(basis, given, columns, timed)}
     unstated = UNKNOWN if timed.clock is Clock.NUMBERS and not is_own else np.nan
-    if entries or (unstated == UNKNOWN and any(need.window or basis.knots for need in needs_of(basis))):
+    if entries or (unstated == UNKNOWN and needs_of(basis)):
         cases = replace(cases, entry=np.array([entries.get(unit, unstated) for unit in cases.units]))
     notes = [] if is_own else [*taken_for_young(basis, tables, cases)]
     if not basis.knots:

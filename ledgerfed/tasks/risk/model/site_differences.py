@@ -13,6 +13,7 @@ import numpy as np
 from ledgerfed.data.modalities.encoder import Encoded, Flags, Scale
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.other_names import renaming, similar_name, toml_key
+from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.risk.model.checks import FEWEST_UNITS, leading
 
@@ -74,7 +75,7 @@ def _codes(modality: Encoded) -> dict[str, tuple[Floats, bool]]:
     found = {feature.variable: (modality.values[:, k], False) for k, feature in leading(modality)}
     levels = defaultdict[str, list[int]](list)
     for k, feature in enumerate(modality.features):
-        if feature.scale is Scale.FLAG:
+        if feature.scale is Scale.FLAG and not isinstance(feature, Indicator):
             levels[feature.variable].append(k)
     numbered = {name: modality.values[:, at] @ np.arange(1.0, len(at) + 1) for name, at in levels.items()}
     return found | {name: (numbers, True) for name, numbers in numbered.items()}
@@ -82,7 +83,8 @@ def _codes(modality: Encoded) -> dict[str, tuple[Floats, bool]]:
 
 def _values(modality: Encoded) -> dict[str, Floats]:
     """Return the values [n] of each measured variable and each flag or category."""
-    flags = {f.variable: k for k, f in enumerate(modality.features) if f.scale is Scale.FLAG}
+    recorded = ((k, f) for k, f in enumerate(modality.features) if not isinstance(f, Indicator))
+    flags = {f.variable: k for k, f in recorded if f.scale is Scale.FLAG}
     places = flags | {feature.variable: k for k, feature in leading(modality)}
     return {variable: modality.values[:, k] for variable, k in places.items()}
 
