@@ -5,6 +5,7 @@ import wave
 import numpy as np
 import pandas as pd
 import pytest
+from support.risk.image_networks import generated_weights, write_network
 
 from ledgerfed.data.modalities.encode import encode, settle
 from ledgerfed.data.modalities.registry import encoder_names
@@ -15,7 +16,6 @@ from ledgerfed.tasks.risk.model.predict import asked_cases
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.since_entry import with_entry
 from ledgerfed.tasks.risk.model.units import design_of
-from tests.support.risk.image_networks import generated_weights, write_network
 
 KEYS = ["unique_id", "ds"]
 OF_HISTORIES = ("autoregression", "events", "window")
