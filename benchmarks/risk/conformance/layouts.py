@@ -46,7 +46,7 @@ LAYOUTS = {
         Kind("monitors", 3, VITALS),
         Kind("wards", 3, BEDSIDE),
     ),
-    "tiny-members": (Kind("wards", 4, BEDSIDE), Kind("tiny", 12, BEDSIDE, stays=1)),
+    "tiny-members": (Kind("wards", 5, BEDSIDE), Kind("tiny", 12, BEDSIDE, stays=1)),
     "event-rates": (Kind("centres", 2, BEDSIDE, stays=200, referral=10), Kind("wards", 6, BEDSIDE)),
 }
 

@@ -26,7 +26,7 @@ def failures(checks: Sequence[Check], known: Mapping[str, float]) -> list[str]:
             if not check.holds:
                 lines.append(f"MISS {figure}  # must be at least {check.least}")
         elif check.holds:
-            lines.append(f"MENDED {figure}  # delete it from known_misses.toml")
+            lines.append(f"MENDED {figure}  # delete it from the known misses")
         elif not check.value >= known[check.name] - DRIFT:
             lines.append(f"WORSE {figure}  # was {known[check.name]}")
     return lines
