@@ -20,6 +20,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document, Record, unset, without_unset
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
+from ledgerfed.protocol.risk_rule import Rule
 
 AUTO: Final = "auto"
 MAX_GROUPS: Final = 64
@@ -36,12 +37,14 @@ class Shape(StrEnum):
     """What a column holds: a feature in shared units, or the size of its deviation from the centre.
 
     A PRODUCT is the feature times the weight of an operating point, and a POINT is that of a constant 1.
+    A RULE is a flag that is set where its `rule` holds; its `feature` is the rule in words.
     """
 
     LINEAR = "linear"
     DEVIATION = "deviation"
     PRODUCT = "product"
     POINT = "point"
+    RULE = "rule"
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +103,7 @@ class Column(Record):
     flag: bool = False
     coarse: bool = False
     point: Point | None = None
+    rule: Rule | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -110,16 +114,25 @@ class Column(Record):
             raise InvalidValueError(f"the scale of {self.feature!r} is above zero, got {self.scale}")
         if (self.point is None) == (self.shape in (Shape.PRODUCT, Shape.POINT)):
             raise InvalidValueError(f"{self.feature!r} has an operating point only as a product or a point")
+        if (self.rule is None) == (self.shape is Shape.RULE):
+            raise InvalidValueError(f"{self.feature!r} has a rule if, and only if, its shape is a rule")
+        is_flag = self.flag and not self.coarse and self.log_shift is None
+        if (rule := self.rule) and not (
+            is_flag and (self.modality, self.feature) == (rule.modality, rule.label)
+        ):
+            raise InvalidValueError(f"the column of {rule.label!r} is a flag of that name in its modality")
 
     def document(self) -> Any:
-        """Return the JSON object; it has the keys `coarse` and `point` only if they are set."""
-        return without_unset(Record.document(self) | {"coarse": self.coarse or None}, ("coarse", "point"))
+        """Return the JSON object; it has the keys `coarse`, `point` and `rule` only if they are set."""
+        return without_unset(
+            Record.document(self) | {"coarse": self.coarse or None}, ("coarse", "point", "rule")
+        )
 
     @classmethod
     def from_document(cls, document: object) -> Column:
         """Read the JSON object; InvalidValueError: it is malformed."""
         is_coarse = isinstance(document, dict) and document.get("coarse") is True
-        absent = unset(document, ("point",)) | ({} if is_coarse else {"coarse": False})
+        absent = unset(document, ("point", "rule")) | ({} if is_coarse else {"coarse": False})
         return cls.completed(document, **absent)
 
     @property
@@ -135,7 +148,7 @@ class Column(Record):
             return (
                 f"{name} at {self.point.label}" if self.shape is Shape.PRODUCT else f"at {self.point.label}"
             )
-        return name if self.shape is Shape.LINEAR else f"deviation of {name}"
+        return f"deviation of {name}" if self.shape is Shape.DEVIATION else name
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,6 +188,9 @@ class RiskBasis(Document):
             raise InvalidValueError(f"a modality is named twice in {', '.join(self.modalities)}")
         if strangers := {column.modality for column in self.columns} - {*self.modalities}:
             raise InvalidValueError(f"no encoder is named for the modality {min(strangers)!r}")
+        read = {(rule.modality, one.feature) for rule in self.rules for one in rule.conditions}
+        if unknown := read - {(c.modality, c.feature) for c in self.columns if c.shape is Shape.LINEAR}:
+            raise InvalidValueError(f"a rule reads {min(unknown)[1]!r:.80}, which has no column of its own")
         points = self.points
         if lost := [c.label for c in self.columns if c.point is not None and c.point not in points]:
             raise InvalidValueError(f"the operating point of {lost[0]!r} has no column of its own")
@@ -233,6 +249,11 @@ class RiskBasis(Document):
     def points(self) -> tuple[Point, ...]:
         """The operating points on which effects may depend; none without a regime."""
         return tuple(c.point for c in self.columns if c.shape is Shape.POINT and c.point is not None)
+
+    @property
+    def rules(self) -> tuple[Rule, ...]:
+        """The interactions that members proposed."""
+        return tuple(column.rule for column in self.columns if column.rule is not None)
 
     @property
     def has_ranges(self) -> bool:

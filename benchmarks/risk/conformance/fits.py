@@ -18,7 +18,7 @@ from ledgerfed.data.series.arrays import Floats
 
 MODES = {"open": "open", "secure": "secure-sum"}
 LOGISTIC, LIGHTGBM, ALONE = "pooled logistic", "pooled LightGBM", "alone"
-WITH_RULES = {"rules": True}
+WITH_RULES = {"interactions": True}
 
 Row = dict[str, Any]
 

@@ -96,7 +96,8 @@ def levels_of(basis: RiskBasis) -> list[list[int]]:
     found: dict[tuple[str, str], list[int]] = {}
     for j, column in enumerate(basis.columns):
         if column.flag:
-            found.setdefault((column.modality, column.feature.partition("=")[0]), []).append(j)
+            variable = f"={j}" if column.rule else column.feature.partition("=")[0]
+            found.setdefault((column.modality, variable), []).append(j)
     return [*found.values()]
 
 

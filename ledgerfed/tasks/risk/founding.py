@@ -142,6 +142,8 @@ def _settings(founder: Founder) -> str:
     plan = asdict(founder.plan or RiskPlan())
     if plan["regime"] == AUTO:  # as earlier releases have kept it
         del plan["regime"]
+    if not plan["interactions"]:
+        del plan["interactions"]
     mode = [] if founder.decisions.privacy is None else [SECURE_SUM]
     return json.dumps([decisions_of(founder).target, plan, modalities, *mode], sort_keys=True, default=str)
 

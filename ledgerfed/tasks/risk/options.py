@@ -36,6 +36,9 @@ class RiskPlan:
         'The variable on which effects may depend, such as "load" or "load: 20, 60, 100"; "auto" or "none".',
         metavar="VARIABLE",
     )
+    interactions: bool = setting(
+        False, "Add rules from boosted trees as features (RuleFit); their thresholds become public."
+    )
 
     def __post_init__(self) -> None:
         for name, declared in settings_of(RiskPlan).items():

@@ -122,6 +122,7 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
         "intercept": "one for each member" if basis.site_intercepts else "shared",
         "shape": "linear, and the size of deviations" if _bends(basis) else "linear",
         **({"regime": regime_in_words(basis.points)} if basis.points else {}),
+        **({"interactions": "; ".join(rule.label for rule in basis.rules)} if basis.rules else {}),
         "cut": f"at {basis.limit} scales from the centre" if basis.limit else "nowhere",
         "ranges" if basis.has_ranges else "units": "; ".join(units),
     }

@@ -3,8 +3,8 @@
 Rules:
 - the document holds all that `risk.model.predict.Predictor` computes a global risk from, and nothing of a
   member's own; so every member gets the same one for a round;
-- a change that makes the documented script give other risks needs a new VERSION. A model without operating
-  points keeps the version before, so that scripts that were copied then go on working.
+- a change that makes the documented script give other risks needs a new VERSION. A model without rules or
+  operating points keeps its earlier version, so that scripts that were copied then go on working.
 
 Internal: it may change in any release.
 """
@@ -20,13 +20,15 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, Point, RiskBasis
+from ledgerfed.protocol.risk_rule import Condition
 from ledgerfed.tasks.risk.model.baseline import middles
 from ledgerfed.tasks.risk.model.likelihood import intercepts
 from ledgerfed.tasks.risk.model.needed_history import Need, history_in_words, needs_of
 from ledgerfed.tasks.risk.model.shared_model import in_floats
 
 FORMAT: Final = "ledgerfed-risk-model"
-VERSION: Final = 3
+VERSION: Final = 4
+WITHOUT_RULES: Final = 3
 WITHOUT_POINTS: Final = 2
 NOTES: Final = (
     "This is the federation's global model, not a member's personal model. `ledgerfed predict` blends it "
@@ -59,7 +61,7 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
     }
     return {
         "format": FORMAT,
-        "version": VERSION if basis.points else WITHOUT_POINTS,
+        "version": VERSION if basis.rules else WITHOUT_RULES if basis.points else WITHOUT_POINTS,
         "round": number,
         "model": to_hex(model.hash()),
         "converged": fit.converged,
@@ -101,7 +103,12 @@ def _column(column: Column, coefficient: float) -> dict[str, Any]:
         "scale": float(column.scale),
         "shape": column.shape.value,
         "coefficient": coefficient,
+        **({} if column.rule is None else {"rule": [*map(_condition, column.rule.conditions)]}),
     } | ({} if column.point is None else {"point": _point(column.point)})
+
+
+def _condition(one: Condition) -> dict[str, Any]:
+    return {"feature": one.feature, "above": one.above, "threshold": float(one.threshold or 0)}
 
 
 def _point(point: Point) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.baseline import KNOTS
 from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.tasks.risk.model.code_bounds import with_bounds
+from ledgerfed.tasks.risk.model.cohort import cohort_of
 from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
 from ledgerfed.tasks.risk.model.default_indicators import with_indicators
 from ledgerfed.tasks.risk.model.default_window import with_steady_statistics, with_window
@@ -32,6 +33,7 @@ from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.products import WIDEST, Founding
+from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note, with_rules
 from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
 
 INTERVALS: Final = 4
@@ -74,6 +76,12 @@ def propose_basis(
     found = survey(data, options, work, from_entry=from_entry)
     sources = [np.ones(len(found.outcomes.y), np.bool_)] if publish_units or coarse else []
     basis, left_out = basis_of(found, sources, coarse=coarse, by_descent=by_descent)
+    if options.interactions:
+        origins = {name: table.origin for name, table in found.tables.items()}
+        own = replace(found, encodings=(*found.encodings, *basis.encodings[len(found.encodings) :]))
+        cohort = cohort_of(basis, found.outcomes, as_pinned(own, basis).encoded, origins, data.confirmed)
+        basis = with_rules(basis, proposals_of(basis, [cohort]))
+        left_out = *left_out, rules_note(basis)
     return basis, (*found.notes, *left_out)
 
 

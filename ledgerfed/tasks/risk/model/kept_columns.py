@@ -59,7 +59,7 @@ def with_regime(founding: Founding, taken: Sequence[Offer], room: int) -> tuple[
         for c in options.kept
         if c.shape is Shape.POINT and c.modality not in founding.encoded and is_left_open
     }
-    if points:
+    if points or (is_left_open and options.interactions):  # rules replace the search for a regime
         founding = replace(founding, options=replace(options, regime=NONE))
     offers, notes = with_products(founding, [o for o in taken if o.column.modality in founding.encoded], room)
     offers += (offer for offer in taken if offer.column.modality not in founding.encoded)

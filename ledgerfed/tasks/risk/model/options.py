@@ -47,17 +47,20 @@ class RiskOptions:
     described: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     lacking: tuple[Encoding, ...] = ()
     kept: tuple[Column, ...] = ()
+    interactions: bool = _USUAL.interactions
 
     def __post_init__(self) -> None:
         if self.ridge != AUTO and not 0 <= _number(self.ridge) <= 1e6:
             raise InvalidValueError(f'ridge is "auto" or a number from 0 to 1000000, got {self.ridge!r}')
         require_range("min_events", self.min_events, 1, 1 << 20)
         require_range("min_units", self.min_units, 1, 1 << 20)
-        for name in ("site_intercepts", "nonlinear"):
+        for name in ("site_intercepts", "nonlinear", "interactions"):
             if not isinstance(getattr(self, name), bool):
                 raise InvalidValueError(f"{name} is true or false, got {getattr(self, name)!r}")
         if read_regime(self.regime)[0] not in (AUTO, NONE) and self.is_plain:
             raise InvalidValueError(f"regime is {self.regime!r}, which needs a ridge; leave out ridge = 0")
+        if self.interactions and self.is_plain:
+            raise InvalidValueError("interactions need a ridge; leave out ridge = 0")
         if self.every and not self.horizon:
             raise InvalidValueError(f"every is {self.every!r}, but there is no horizon; give both or neither")
         for modality, units in self.units.items():
@@ -71,6 +74,11 @@ class RiskOptions:
 
     def with_noise(self) -> RiskOptions:
         """Return the choices under differential privacy: no regime is sought, as that would read outcomes."""
+        if self.interactions:
+            raise InvalidValueError(
+                "interactions publish thresholds from the members' cases, which epsilon does not cover; "
+                "leave one out"
+            )
         return replace(self, regime=NONE) if self.regime == AUTO else self
 
     @property

@@ -24,21 +24,26 @@ def reasons(basis: RiskBasis, encoded: Mapping[str, Encoded], design: Design, te
     """Return a text for each case, such as "GCS.last 4 (+0.81); Age 88 (+0.52)"; `terms` are [n, columns].
 
     A variable's columns are summed, and its feature with the largest part is shown. The coordinates of an
-    embedding count as one variable.
+    embedding count as one variable, and so does a rule, where it holds.
     """
     places = {(name, f.name): (f, k) for name, found in encoded.items() for k, f in enumerate(found.features)}
     by_variable: dict[Variable, list[int]] = defaultdict(list)
     for j, column in enumerate(basis.columns):
-        if (place := places.get((column.modality, column.feature))) is not None:
+        if column.rule is not None:
+            by_variable[column.modality, column.feature].append(j)
+        elif (place := places.get((column.modality, column.feature))) is not None:
             by_variable[
                 column.modality, "" if place[0].scale is Scale.EMBEDDING else place[0].variable
             ].append(j)
+    terms = np.where((design.X == 0) & [column.rule is not None for column in basis.columns], 0, terms)
     groups = [np.array(columns) for columns in by_variable.values()]
     sums = np.array([terms[:, columns].sum(1) for columns in groups]).reshape(len(groups), len(terms))
     largest = [columns[terms[:, columns].argmax(1)] for columns in groups]
 
     def reason(case: int, group: int) -> str:
         column = basis.columns[largest[group][case]]
+        if column.rule is not None:
+            return f"{column.label} ({sums[group, case]:+.2f})"
         feature, k = places[column.modality, column.feature]
         said = _in_words(column.modality, feature, encoded[column.modality].values[case, k])
         return f"{said} ({sums[group, case]:+.2f})"

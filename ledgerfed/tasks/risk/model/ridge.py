@@ -78,7 +78,9 @@ def choose_ridge(
 
     judged = marginal if len(folds) < FEWEST_FOLDS or _is_alone(folds, basis) else held_out
     products = _groups_of(basis, Shape.PRODUCT, Shape.POINT)
-    used = _groups_of(basis, Shape.LINEAR) | (products & (before < SWITCHED_OFF) & (rounds >= KEPT))
+    used = _groups_of(basis, Shape.LINEAR, Shape.RULE) | (
+        products & (before < SWITCHED_OFF) & (rounds >= KEPT)
+    )
     worth = WORTH * design_effect
     loss, ridge = _best_factor(judged, _by_evidence(whole, basis, used, design_effect))
     for offered in (products & ~used, _groups_of(basis, Shape.DEVIATION)):

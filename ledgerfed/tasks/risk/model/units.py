@@ -15,6 +15,7 @@ from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import Column, Point, RiskBasis, Shape
+from ledgerfed.protocol.risk_rule import Rule
 
 FEWEST_VALUES: Final = 5
 """Units that are published stand for at least so many values."""
@@ -107,6 +108,14 @@ def weight_at(point: Point, values: Floats) -> Floats:
     return np.where(np.isnan(values), 0, weights)
 
 
+def rule_values(rule: Rule, basis: RiskBasis, recorded: Floats, present: Flags) -> Floats:
+    """Return 1 for the cases [n] of a design where a rule holds, else 0; NaN without its modality."""
+    linear = rule.modality, Shape.LINEAR
+    places = {c.feature: j for j, c in enumerate(basis.columns) if (c.modality, c.shape) == linear}
+    met = [(recorded[:, places[c.feature]] > float(c.threshold or 0)) == c.above for c in rule.conditions]
+    return np.where(present[:, basis.modalities.index(rule.modality)], np.all(met, 0), np.nan)
+
+
 def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> Design:
     """Return the columns of so many cases; a modality that is not `encoded` is absent from all."""
     recorded = np.full((cases, len(basis.columns)), np.nan)
@@ -122,6 +131,9 @@ def design_of(basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int) -> D
             if column.modality == name and places.keys() >= {*features}:
                 values = found.values[:, [places[feature] for feature in features]].sum(1)
                 recorded[:, j] = np.where(found.present, values, np.nan)
+    for j, column in enumerate(basis.columns):
+        if column.rule is not None:
+            recorded[:, j] = rule_values(column.rule, basis, recorded, present)
     return Design(_columns(basis, recorded), present, recorded, basis.columns, basis.limit)
 
 

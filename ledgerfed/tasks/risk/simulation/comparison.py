@@ -18,6 +18,7 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.limits import some_of
 from ledgerfed.tasks.risk.model.cohort import FOLDS, Cohort
 from ledgerfed.tasks.risk.model.measuring import WEIGHTED, Measured, ends_early
+from ledgerfed.tasks.risk.model.rule_columns import with_rules_of_fold
 from ledgerfed.tasks.risk.model.totals import in_units
 from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
 from ledgerfed.tasks.risk.simulation.shortage import for_fold
@@ -106,7 +107,9 @@ def cross_validated(
     folds = {name: (cohort.fold + k) % FOLDS for k, (name, cohort) in enumerate(cohorts.items())}
     risks = {name: np.zeros((len(MODELS), len(cohort))) for name, cohort in cohorts.items()}
     for k in range(FOLDS):
-        rest = {name: cohort[folds[name] != k] for name, cohort in cohorts.items()}
+        training = [cohort[folds[name] != k] for name, cohort in cohorts.items()]
+        of_fold = with_rules_of_fold(federation.first_basis, cohorts, training)
+        rest = {name: cohort[folds[name] != k] for name, cohort in of_fold.items()}
         basis = federation.first_basis if federation.secure else for_fold(federation.first_basis, rest)
         try:
             trained = RiskFederation.train(basis, rest, attacks, lambda _: None, secure=federation.secure)
@@ -114,7 +117,7 @@ def cross_validated(
             raise InvalidValueError(
                 f"a fifth of the units cannot be held out ({error}); give compare() outcomes of other units"
             ) from error
-        for name, cohort in cohorts.items():
+        for name, cohort in of_fold.items():
             held = in_units(cohort[folds[name] == k], trained.basis)
             risks[name][:, folds[name] == k] = trained.risks(name, held.design, held.cases.since_entry)
         on_progress(f"fold {k + 1} of {FOLDS} is measured")

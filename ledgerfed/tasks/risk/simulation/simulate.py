@@ -52,6 +52,7 @@ from ledgerfed.tasks.risk.model.one_table import (
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 from ledgerfed.tasks.risk.model.predict import doubts, traced
+from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note, with_rules
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.site_differences import under_other_names, with_other_codes
 from ledgerfed.tasks.risk.model.units import design_of
@@ -75,6 +76,7 @@ from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 SHOWN: Final = 8
 WITH_WHY: Final = 3
+_ON_NODES: Final = "here every member proposed rules; on nodes, only the founder does"
 
 
 @simulates(*GROUPS)
@@ -162,6 +164,10 @@ def simulate_risk(
             found, sources, coarse=not publish_units, by_descent=not (hidden.one_pass or hidden.noise)
         )
     found = as_pinned(found, basis)
+    if options.interactions:
+        proposers = [member_cohort(basis, found, *one, settings.confirmed(one[0])) for one in members.items()]
+        basis = with_rules(basis, proposals_of(basis, proposers))
+        left_out = *left_out, rules_note(basis), *[_ON_NODES] * bool(basis.rules)
     cohorts = {
         name: member_cohort(basis, found, name, cases, settings.confirmed(name))
         for name, cases in members.items()
