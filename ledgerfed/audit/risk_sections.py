@@ -133,6 +133,10 @@ def _meanings(basis: RiskBasis) -> dict[str, str]:
         found["deviation of"] = (
             "the distance from the usual value, up or down, whose odds ratio multiplies that of the feature"
         )
+    if basis.rules:
+        found["above, not above"] = (
+            "a rule; its odds ratio is for cases that meet all its conditions. A missing value is not above"
+        )
     if basis.points:
         found[f"at {basis.points[0].variable}"] = (
             "an operating point; the odds ratio holds for the cases there"

@@ -260,6 +260,8 @@ class FederationConfig(Document):
         _shape_of(self.basis, self.width, self.exchange)
         if self.least_rules < RULES_8.version and self.risk is not None and self.risk.points:
             raise InvalidValueError(f"a risk model with operating points names rules {RULES_8.version}")
+        if self.least_rules < RULES_9.version and self.risk is not None and self.risk.rules:
+            raise InvalidValueError(f"a risk model with interactions names rules {RULES_9.version}")
         if self.least_rules < RULES_9.version and self.gates.stated_cases:
             raise InvalidValueError(f"a configuration with stated_cases names rules {RULES_9.version}")
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)

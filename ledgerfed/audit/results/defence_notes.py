@@ -65,6 +65,7 @@ def notes_on(found: Defences, name: Name = by_index) -> list[str]:
         *map(str if found.basis.is_penalised else Grave, _collinear(found)),
         *_cut(found),
         *_regime(found),
+        *_interactions(found),
         *_ridge(found),
         *_unknown(found),
     )
@@ -316,6 +317,14 @@ def _cut(found: Defences) -> Iterator[str]:
         )
         mostly = f"; there is no odds ratio for {_columns(found, lost)}, as most unusual values were cut"
         yield line + mostly * bool(lost.any())
+
+
+def _interactions(found: Defences) -> Iterator[str]:
+    if found.basis.rules:
+        yield (
+            "a feature that a rule reads has no odds ratio of its own. The rules were chosen on the same "
+            "cases, so their confidence intervals are too narrow"
+        )
 
 
 def _regime(found: Defences) -> Iterator[str]:

@@ -35,6 +35,7 @@ Counts: TypeAlias = npt.NDArray[np.int64]
 Flags: TypeAlias = npt.NDArray[np.bool_]
 MASKED, CUT, SEPARATION, COLLINEAR, CONSTANT = "masked", "cut", "separation", "collinear", "constant"
 REGIME: Final = "regime"
+IN_RULES: Final = "interactions"
 MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
 INFLATED: Final = 500.0
@@ -141,11 +142,18 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
         COLLINEAR: is_collinear,
         CONSTANT: is_flat & ~is_masked & ~separates,
         REGIME: of_regime,
+        IN_RULES: _in_rules(basis),
     }
     # the intercept is the log odds on the lower side of every column
     is_lost = is_free and bool(one_sided[:, 1].any() or separates.all())
     reasons = {why: has & used for why, has in reasons.items()}
     return Findings(used, reasons, tuple(groups), basis.width - 1 if is_lost else None)
+
+
+def _in_rules(basis: RiskBasis) -> Flags:
+    """Return which columns [p] share their effect with rules."""
+    read = {(rule.modality, one.feature) for rule in basis.rules for one in rule.conditions}
+    return np.array([(column.modality, column.feature) in read for column in basis.columns])
 
 
 def _of_regime(basis: RiskBasis, used: Flags) -> Flags:

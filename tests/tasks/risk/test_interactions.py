@@ -77,6 +77,7 @@ def test_rules_learn_an_interaction_and_name_it(privacy):
     assert ((found.risk > 0.5) == outcomes.y).mean() > 0.8
     assert found.reasons.str.contains("a above .* and b not above").any()
     assert {one.label for one in fed.basis.rules} <= {*fed.coefficients().feature}
+    assert np.isnan(fed.coefficients().set_index("feature").odds_ratio["a"])
 
 
 @pytest.mark.slow

@@ -41,7 +41,10 @@ def proposals_of(basis: RiskBasis, cohorts: Collection[Cohort]) -> list[tuple[Ru
 def rules_note(basis: RiskBasis) -> str:
     """Return what became of the setting `interactions`."""
     if basis.rules:
-        return f"interactions: the model has {len(basis.rules)} rules, whose thresholds all members see"
+        return (
+            f"interactions: the model has {len(basis.rules)} rules, whose thresholds all members see. In an "
+            "open update, two similar rules can single out a case; use secure aggregation for personal data"
+        )
     return (
         "interactions: the model has no rules; a rule needs events, room for a column, and "
         f"{FEWEST_UNITS} patients or machines of one member on each side"
