@@ -55,7 +55,7 @@ def tiny_ring(members: int, own: int, claimed: int) -> Ring:
 
 @dataclass(frozen=True)
 class TinyLiar:
-    """A tiny member in a fit by descent that declares so many `cases`, and is a `poisoner` in their bounds."""
+    """A tiny member in a descent that declares so many `cases`, and is a `poisoner` in their bounds."""
 
     poisoner: SumTask
     cases: int

@@ -74,6 +74,6 @@ def test_the_second_verifier_finds_the_model_and_fit_of_the_decided_round(pinned
     )
     blobs = {second.H(blob): blob for blob in map(raw, (vector["base_model"], *vector["payloads"]))}
     openings = {item["index"]: item for item in evidence["openings"]}
-    found = second.newton_step(config, manifest, openings, blobs)
+    found = second.newton_step({}, config, manifest, openings, blobs)
     assert found == (second.H(raw(vector["model"])), manifest["fit"])
     assert manifest["fit"]["step"] > ONE // 100

@@ -172,3 +172,16 @@ def test_the_members_of_a_stored_federation_export_the_same_model(tmp_path, task
         assert export(tmp_path / name, tmp_path / f"{name}.json").code == 0
     assert (tmp_path / "north.json").read_bytes() == (tmp_path / "south.json").read_bytes()
     require_global_risks(tmp_path / "south", tmp_path / "south.json", None)
+
+
+def test_the_script_has_the_offset_and_the_discount_of_unlike_members():
+    outcomes, tables = sites(shifts=[4, 0, 0, 0, 0, 0])
+    first = outcomes.unique_id[:360]
+    own = {name: table[table.unique_id.isin(first) == (name == "labs")] for name, table in tables.items()}
+    fed, cases = trained(outcomes, own, nonlinear=False), outcomes[["unique_id"]].head(10)
+    rounds = fed.trained.rounds
+    document = exported(fed.basis, rounds.model, rounds.fit, 3)
+    assert rounds.fit.offset
+    assert document["version"] == 4
+    expected = fed.predict(cases, tables).risk.tolist()
+    assert by_script(document, fed.basis, cases, tables) == pytest.approx(expected)

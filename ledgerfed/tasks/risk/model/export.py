@@ -3,8 +3,8 @@
 Rules:
 - the document holds all that `risk.model.predict.Predictor` computes a global risk from, and nothing of a
   member's own; so every member gets the same one for a round;
-- a change that makes the documented script give other risks needs a new VERSION. A model without rules or
-  operating points keeps its earlier version, so that scripts that were copied then go on working.
+- a change that makes the documented script give other risks needs a new VERSION. A model that needs
+  nothing new keeps its earlier version, so that scripts that were copied then go on working.
 
 Internal: it may change in any release.
 """
@@ -24,7 +24,8 @@ from ledgerfed.protocol.risk_rule import Condition
 from ledgerfed.tasks.risk.model.baseline import middles
 from ledgerfed.tasks.risk.model.likelihood import intercepts
 from ledgerfed.tasks.risk.model.needed_history import Need, history_in_words, needs_of
-from ledgerfed.tasks.risk.model.shared_model import in_floats
+from ledgerfed.tasks.risk.model.overlap import DISCOUNT
+from ledgerfed.tasks.risk.model.shared_model import global_theta, in_floats
 
 FORMAT: Final = "ledgerfed-risk-model"
 VERSION: Final = 4
@@ -50,10 +51,11 @@ _UNFINISHED: Final = "The fit had not converged in this round."
 def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
     """Return the document of the model of the round `number`; `basis` has the units of that round."""
     shared, features = in_floats(model), len(basis.columns)
-    kept, theta = [*range(features), basis.width - 1], shared.theta[features:]
+    kept, theta = [*range(features), basis.width - 1], global_theta(model, fit)[features:]
     changes = theta[basis.intervals - max(1, len(basis.knots)) : -1]
     has_precision = fit.information is None
     precision = shared.precision[np.ix_(kept, kept)] if has_precision else np.eye(len(kept))
+    apart = [[basis.modalities[position] for position in pair] for pair in fit.apart or ()]
     applies = {
         _NO_PRECISION: not has_precision,
         _OWN_BASE_RATES: basis.site_intercepts,
@@ -61,7 +63,7 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
     }
     return {
         "format": FORMAT,
-        "version": VERSION if basis.rules else WITHOUT_RULES if basis.points else WITHOUT_POINTS,
+        "version": VERSION if basis.rules or apart else WITHOUT_RULES if basis.points else WITHOUT_POINTS,
         "round": number,
         "model": to_hex(model.hash()),
         "converged": fit.converged,
@@ -81,7 +83,7 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
         "baseline": np.cumsum([0.0, *changes]).tolist(),
         "precision": precision.tolist(),
         "has_precision": has_precision,
-    }
+    } | ({"apart": apart, "discount": DISCOUNT} if apart else {})
 
 
 def _history(basis: RiskBasis, need: Need) -> dict[str, Any]:

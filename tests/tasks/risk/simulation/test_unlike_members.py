@@ -103,7 +103,7 @@ def test_the_second_verifier_takes_the_same_usual_size():
 
 
 def test_a_founder_states_its_size_only_under_rules_9():
-    decisions = RiskDecisions(name="clinics", target="y", basis=risk_basis()).settled(None)
+    decisions = RiskDecisions(name="clinics", target="y", members=4, basis=risk_basis()).settled(None)
     config = decisions.sized(300, 300, 40).configuration(4, 1.0)
     assert config.gates.stated_cases == 256
     assert "stated_cases" not in replace(decisions, rules=8).sized(300, 300, 40).document()
