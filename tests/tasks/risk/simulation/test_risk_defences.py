@@ -198,13 +198,13 @@ def test_weights_and_refusals_are_told_by_member():
 @pytest.mark.slow
 def test_sums_in_one_pass_say_what_counts_and_what_cannot_be_known():
     outcomes, table, _ = generated(8)
-    outcomes["site"] = np.where(outcomes.index < 600, "large", "s" + (outcomes.index % 6).astype(str))
+    outcomes["site"] = np.where(outcomes.index < 420, "large", "s" + (outcomes.index % 5).astype(str))
     fed = fit(outcomes, table, privacy="secure-sum", batches=2)
     cases, rounds = fed.cases().set_index("member"), fed.trained.rounds
     assert cases.counted.sum() == pytest.approx(rounds.decided[-1].sums.state[0] / 65536, rel=1e-3)
     assert cases.sent.sum() == rounds.fit.cases < len(outcomes)
     assert "bounds of a sum" in cases.why.large
-    assert f"'large' counts for {cases.counted.large:.0f} of 600" in note(fed.notes, "hidden sums")
+    assert f"'large' counts for {cases.counted.large:.0f} of 420" in note(fed.notes, "hidden sums")
     last = fed.trained.secure, fed.basis, rounds.decided[-1], rounds.model
     public = notes_on(Defences.published(*last, {}.__getitem__))
     assert f"count for {cases.counted.sum():.0f}" in note(public, "hidden sums")
