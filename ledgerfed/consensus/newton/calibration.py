@@ -23,7 +23,9 @@ def offset_of(members: Sequence[tuple[Summary, int, int]]) -> int | None:
     """Return the offset, Q16, from summaries with their weights and usual weights; None if none is due."""
     if not any(summary.calibration and summary.calibration.own_intercept for summary, _, _ in members):
         return None
-    excess = [sum(column) for column in zip(*(_excess(*member) for member in members), strict=True)]
+    excess: list[int] = [
+        sum(column) for column in zip(*(_excess(*member) for member in members), strict=True)
+    ]
     below = sum(value < 0 for value in excess)
     if below in (0, len(OFFSETS)):
         return OFFSETS[-1] if below else OFFSETS[0]

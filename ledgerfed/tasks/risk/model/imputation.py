@@ -102,7 +102,7 @@ def absent_from(design: Design) -> frozenset[int]:
 def completed_from(design: Design, basis: RiskBasis, others: Sequence[Donor]) -> Floats:
     """Return X [n, p] as `completed_alone` does, with the wholly absent modalities that `others` can give."""
     X, owner, absent = completed_alone(design, basis), modality_of_columns(basis), absent_from(design)
-    known, limit = np.flatnonzero(design.present.any(0)[owner]), basis.limit or np.inf
+    known, limit = np.flatnonzero(design.present[:, owner].any(0)), basis.limit or np.inf
     for modality in absent:
         if donors := [one for one in others if one.absent <= absent - {modality}]:
             missing = np.flatnonzero(owner == modality)

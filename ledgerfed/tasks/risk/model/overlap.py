@@ -47,7 +47,7 @@ class Overlap:
         """Return by how much each column counts in each case, [n, p]."""
         found = np.ones(design.present.shape)
         for pair in self.apart:
-            found[np.ix_(design.present[:, pair].all(1), pair)] = DISCOUNT
+            found[np.flatnonzero(design.present[:, pair].all(1))[:, None], pair] = DISCOUNT
         return found[:, modality_of_columns(basis)]
 
     def doubts(self, basis: RiskBasis, design: Design, others: Sequence[str]) -> list[str]:
