@@ -226,15 +226,16 @@ def test_an_event_log_keeps_its_horizon_and_both_modalities(sites, members):
 @pytest.mark.ci
 def test_a_successor_with_interactions_keeps_the_rules_of_a_modality_that_its_proposer_lacks(sites, members):
     north, south, _ = members
-    labs, healthy = pd.read_csv("labs.csv"), pd.read_csv("outcomes.csv")["y"].repeat(3).to_numpy() == 0
-    labs.assign(lactate=labs["lactate"].mask(healthy & (labs.index < 240))).to_csv("labs.csv", index=False)
-    north.propose("first", "outcomes.csv", task="risk", modalities=LABS, interactions=True, purpose="Predict")
+    table = pd.read_csv("both.csv")
+    table.assign(smokes=table["y"].where(table.index % 4 > 0, 1 - table["y"])).to_csv("both.csv", index=False)
+    north.propose("first", "both.csv", task="risk", interactions=True, purpose="Predict")
     earlier = settings(sites, "first").basis.rules
+    assert any(one.threshold is None for rule in earlier[:64] for one in rule.conditions)
     again = {"predecessor": "first", "modalities": VITALS}
     south.draft("both", "outcomes.csv", interactions=True, write="f.toml", **again)
     south.propose("both", file="f.toml", purpose="More")
     rules = settings(sites, "both").basis.rules
-    assert {rule.modality for rule in rules} == {"labs", "vitals"}
-    assert tuple(rule for rule in rules if rule.modality == "labs") == earlier[:64]  # half of the room
+    assert {rule.modality for rule in rules} == {"attributes", "vitals"}
+    assert {*earlier[:64]} <= {*rules}  # half of the room
     south.propose("none", "outcomes.csv", purpose="More", **again)
     assert not settings(sites, "none").basis.rules

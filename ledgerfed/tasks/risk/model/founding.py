@@ -28,7 +28,13 @@ from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labell
 from ledgerfed.tasks.risk.model.default_indicators import with_indicators
 from ledgerfed.tasks.risk.model.default_window import with_steady_statistics, with_window
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
-from ledgerfed.tasks.risk.model.kept_columns import kept_offers, kept_units, with_kept_predictors, with_regime
+from ledgerfed.tasks.risk.model.kept_columns import (
+    kept_offers,
+    kept_rules,
+    kept_units,
+    with_kept_predictors,
+    with_regime,
+)
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
@@ -80,7 +86,7 @@ def propose_basis(
         origins = {name: table.origin for name, table in found.tables.items()}
         own = replace(found, encodings=(*found.encodings, *basis.encodings[len(found.encodings) :]))
         cohort = cohort_of(basis, found.outcomes, as_pinned(own, basis).encoded, origins, data.confirmed)
-        basis = with_rules(basis, proposals_of(basis, [cohort]))
+        basis = with_rules(basis, [*proposals_of(basis, [cohort]), *kept_rules(basis, options)])
         left_out = *left_out, rules_note(basis)
     return basis, (*found.notes, *left_out)
 

@@ -76,7 +76,7 @@ from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 SHOWN: Final = 8
 WITH_WHY: Final = 3
-_ON_NODES: Final = "here every member proposed rules; on nodes, only the founder does"
+_ON_NODES: Final = "here every member proposed rules; on nodes, only who proposes a study does"
 
 
 @simulates(*GROUPS)
