@@ -3696,6 +3696,38 @@ def signed_part(signed, key, kind, proposal):
     return part
 
 
+def with_further_rules(basis, proposals):
+    """Return a risk model's basis with its own rules and those of the approvals, taken in turns."""
+    bare = [column for column in basis["columns"] if "rule" not in column]
+    own = [column["rule"] for column in basis["columns"] if "rule" in column]
+    known = {(column["modality"], column["feature"]) for column in bare if column["shape"] == "linear"}
+    lists = [
+        [rule for rule in rules if all((rule["modality"], x["feature"]) in known for x in rule["conditions"])]
+        for rules in [own, *proposals]
+    ]
+
+    def order(rule):
+        return rule["modality"], [
+            (x["feature"], x["above"], x["threshold"] or "") for x in rule["conditions"]
+        ]
+
+    def words(x):
+        if x["threshold"] is None:
+            return "not " * (not x["above"]) + x["feature"]
+        return f"{x['feature']} {'not ' * (not x['above'])}above {x['threshold']}"
+
+    turns = (sorted((one[k] for one in lists if k < len(one)), key=order) for k in range(len(own) and 128))
+    rules = [*{canonical(rule): rule for turn in turns for rule in turn}.values()]
+    flag = {"centre": "0", "scale": "0.5", "log_shift": None, "shape": "rule", "flag": True}
+    flag["group"] = min(63, 1 + max(column["group"] for column in bare))
+    added = [
+        flag
+        | {"modality": one["modality"], "feature": " and ".join(map(words, one["conditions"])), "rule": one}
+        for one in rules[: min(128, 1024 - len(bare) - basis["intervals"])]
+    ]
+    return basis | {"columns": bare + added}
+
+
 def check_approved(config, settings):
     """Check that a study's first configuration has the privacy mode and the plan of the signed settings."""
     wanted, basis, task = settings.get("privacy"), config["basis"], task_name_of(config)
@@ -3735,7 +3767,11 @@ def check_charter(config, chain, charter, later):
     same("the first registry", [event["member"] for event in registered if not event["epoch"]], members)
     about = [chain["chain_id"], config["name"], task_name_of(config)]
     same("the study's chain, name and task", about, [proposal[key] for key in ("chain_id", "name", "task")])
-    check_approved(config, document(proposal["settings"].encode()))
+    settings, rules = document(proposal["settings"].encode()), [one.get("rules", []) for one in approvals]
+    need(max(map(len, rules)) <= -(-128 // len(invited)), "an approval has more than its share of the rules")
+    if task_name_of(config) == "risk" and any(rules):
+        settings["basis"] = with_further_rules(settings["basis"], rules)
+    check_approved(config, settings)
     if "roster" in config:
         same("the stakes of the roster", config["roster"], [one["stake"] for one in approvals])
     if "training" in config:

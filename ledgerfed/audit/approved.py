@@ -2,7 +2,7 @@
 
 Rules:
 - updates are hidden if, and only if, the settings say so, and with their epsilon and delta;
-- the settings of statistics, risks and networks hold the whole basis;
+- the settings of statistics, risks and networks hold the whole basis, but for the rules of approvals;
 - those of a forecast hold its target, encoders and `min_series`, and name every column that it reads;
 - what a plug-in makes of its settings is not known.
 
@@ -11,13 +11,15 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.charter import StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 
 _BASIS_IN: Final = {STATISTICS: "plan", RISK: "basis", NETWORK: "basis", TRANSFORMER: "basis"}
@@ -25,10 +27,18 @@ _PUBLIC_HOLIDAY: Final = "public holiday"
 """The one channel that is no column."""
 
 
-def require_as_approved(proposal: StudyProposal, config: FederationConfig) -> None:
-    """Raise VerificationError unless a study's first configuration keeps the module's rules."""
+def require_as_approved(
+    proposal: StudyProposal, config: FederationConfig, rules: Sequence[Sequence[Rule]] = ()
+) -> None:
+    """Raise VerificationError unless a study's first configuration keeps the module's rules.
+
+    `rules` are those of the approvals.
+    """
     settings = parse_canonical(proposal.settings.encode("utf-8", "replace"))
     try:
+        if config.task_name == RISK and any(rules):
+            basis = RiskBasis.from_document(settings["basis"]).with_further_rules(rules)
+            settings = settings | {"basis": basis.document()}
         has_mode, has_plan = _has_mode(settings.get("privacy"), config), _has_plan(settings, config)
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise VerificationError(f"the approved settings of {proposal.name!r} are malformed") from error

@@ -147,7 +147,7 @@ def check_charter(
     same("the chain of the proposal", proposal.federation.chain_id, study.chain_id)
     same("the name in the configuration", config.name, proposal.name)
     same("the task in the configuration", config.task_name, proposal.task)
-    require_as_approved(proposal, config)
+    require_as_approved(proposal, config, charter.rules)
     if founded.members != charter.members:
         raise VerificationError(
             f"the contract began with {_spelt(founded.members)}, and the study was approved by "
@@ -219,6 +219,7 @@ def _detail(answer: Answer, proposal: StudyProposal) -> str:
     parts = (
         f"for {answer.fewest(proposal)} members or more{size}",
         f"it invites {_spelt(answer.invites)}" * bool(answer.invites),
+        f"it proposes {len(answer.rules)} of the model's rules" * bool(answer.rules),
         answer.reason,
         exposed * bool(answer.exposes),
     )

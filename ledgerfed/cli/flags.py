@@ -30,6 +30,11 @@ def flag(group: type, keyword: str) -> Any:
     return flag_of(keyword, *declared(group)[keyword])
 
 
+def value_of(group: type, keyword: str, written: object) -> Any:
+    """Return Python's value of what was written for a `flag`."""
+    return _value(declared(group)[keyword][1], written)
+
+
 def flag_of(keyword: str, kind: Any, option: Option) -> Any:
     """Return the `typer.Option` of a keyword."""
     spelling = option.flag

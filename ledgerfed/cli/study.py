@@ -13,7 +13,7 @@ from typing import Annotated, Any, Unpack
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.flags import FoundingCommand, flag, with_flags
+from ledgerfed.cli.flags import FoundingCommand, flag, value_of, with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
@@ -108,6 +108,7 @@ def study_show(
             help="Your table, to check it and find its patients in other studies.", show_default=False
         ),
     ] = "",
+    modality: Annotated[list[str] | None, flag(ApproveKeywords, "modalities")] = None,
     series: options.SeriesColumn = None,
     query: Annotated[str | None, flag(ColumnKeywords, "query")] = None,
     sheet: options.Sheet = None,
@@ -126,7 +127,8 @@ def study_show(
     from ledgerfed.sdk.values import source_of
 
     source = source_of(data, {"series": series, "query": query, "sheet": sheet})
-    brought = Contribution(source=source, task=task) if data else None
+    places = value_of(ApproveKeywords, "modalities", modality) or {}
+    brought = Contribution(source=source, modalities=places, task=task) if data else None
     view = study_view(directory, name, TerminalReporter(as_json=False), brought=brought, task=task)
     answer = f"To answer: {approval_in_words(directory, name)}, or `ledgerfed study decline {name}`"
     emit(
@@ -183,6 +185,8 @@ def study_approve(
         f"your node uses these files for {name!r} from now on" if is_member else f"you have approved {name!r}"
     )
     said += f", for {brought.least} members or more" * (brought.least is not None)
+    own = view.summary.own
+    said += f", with {len(own.rules)} rules from your cases" if own and own.rules and not is_member else ""
     said += f", and you accept exposing {', '.join(brought.expose)}" * bool(brought.expose)
     unread = (*view.brief_lines(), _the_rest(name)) if yes else ()
     _tell_signed(

@@ -193,20 +193,7 @@ def modalities_text(modalities: Mapping[str, ModalitySettings], encodings: Seque
 
 def _column_line(column: Column) -> str:
     usual = _USUAL_COLUMN | {"modality": column.modality}
-    document = _with_threshold(column.document(), None, "")
-    return f"    {spelled({k: value for k, value in document.items() if value != usual.get(k)})},\n"
-
-
-def _with_threshold(column: Mapping[str, Any], old: str | None, new: str | None) -> dict[str, Any]:
-    """Return a column with one threshold of its rule replaced: a flag's is null, which TOML lacks."""
-    match column:
-        case {"rule": {"conditions": [*conditions], **rule}}:
-            conditions = [
-                one | {"threshold": new} if isinstance(one, dict) and one.get("threshold") == old else one
-                for one in conditions
-            ]
-            return {**column, "rule": {**rule, "conditions": conditions}}
-    return dict(column)
+    return f"    {spelled({k: value for k, value in column.document().items() if value != usual.get(k)})},\n"
 
 
 def spelled(value: object) -> str:
@@ -255,8 +242,7 @@ def _columns(name: str, listed: object, where: str) -> tuple[Column, ...]:
     if not isinstance(listed, list) or not all(isinstance(one, dict) for one in listed):
         raise InvalidValueError(f"kept_columns in {where} is a list of tables, got {listed!r:.80}; {remedy}")
     try:
-        columns = (_with_threshold(one, "", None) for one in listed)
-        return tuple(Column.from_document(_USUAL_COLUMN | one | {"modality": name}) for one in columns)
+        return tuple(Column.from_document(_USUAL_COLUMN | one | {"modality": name}) for one in listed)
     except InvalidValueError as error:
         raise InvalidValueError(f"kept_columns in {where}: {error}; {remedy}") from error
 

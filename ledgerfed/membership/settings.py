@@ -5,6 +5,7 @@ A partner receives the decisions with its invitation and checks its own table ag
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import MISSING, dataclass, fields, replace
 from math import ceil
 from typing import Any, ClassVar, Final, Self
@@ -18,6 +19,7 @@ from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.document import Record, field_names, plain, without_unset
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.quorum import FEWEST_TOLERANT
+from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import IMPLIED, TaskId, task_in_settings
 from ledgerfed.protocol.versions import RULES_7
 from ledgerfed.released import keep_released
@@ -124,6 +126,11 @@ class Settings(Record):
         members = min(members, MOST_FOUNDERS)
         privacy = SecureSettings.in_force(config, config.privacy, members)
         return replace(self, privacy=privacy, members=members)
+
+    def with_rules(self, proposals: Sequence[Sequence[Rule]]) -> Self:
+        """Return the settings of a study whose approvals propose these rules; only risk models take any."""
+        del proposals
+        return self
 
     def when_open(self, members: int) -> Self:
         """Return the decisions without privacy; their `members` follow if these are or were two or three."""

@@ -23,6 +23,7 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.document import Document, Sparse, in_words
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Address, Hash, Signature, require_range, to_hex
+from ledgerfed.protocol.risk_rule import Rule, share_of
 from ledgerfed.protocol.signature import recover_address, require_signer
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.typed_data import typed_digest
@@ -108,7 +109,8 @@ class Answer(Sparse, Document):
     An approval holds for a study of at `least` so many members, and has the `stake` that the scheme `sum`
     needs. The author accepts that the study's difference from an earlier one `exposes` the figures of these
     members, itself or others. If it `lowers` the proposal's least number, its own holds in place of that. It
-    `invites` guests; a guest's answers name itself. A document has these three keys only if they are set.
+    `invites` guests; a guest's answers name itself. It may add its share of `rules` to a risk model that has
+    some. A document has these four keys only if they are set.
     """
 
     CONSTANTS: ClassVar = {"kind": "study answer"}
@@ -124,12 +126,15 @@ class Answer(Sparse, Document):
     exposes: tuple[Address, ...] = ()
     lowers: bool = False
     invites: tuple[Address, ...] = ()
+    rules: tuple[Rule, ...] = ()
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
         _require_text("a reason", self.reason)
         require_range("the number of exposed members", len(self.exposes), 0, MOST_INVITED)
         require_range("the number of guests", len(self.invites), 0, MOST_GUESTS)
+        for rule in self.rules:
+            _require_text("a rule", f"{rule.modality}: {rule.label}")
 
     def fewest(self, proposal: StudyProposal) -> int:
         """Return the fewest members for which this approval holds."""
@@ -162,6 +167,8 @@ class SignedAnswer(Document):
             raise VerificationError(f"the answer of {to_hex(answer.author)} is to another proposal")
         if answer.author not in (*proposal.invited, *answer.invites):
             raise VerificationError(f"{to_hex(answer.author)} is not invited to the study {proposal.name!r}")
+        if len(answer.rules) > share_of(len(proposal.invited)):
+            raise VerificationError(f"{to_hex(answer.author)} proposes more than its share of the rules")
         _require_signed(proposal.federation, answer, self.signature, answer.author)
 
 
@@ -181,6 +188,11 @@ class Charter(Document):
     def members(self) -> tuple[bytes, ...]:
         """The founding members' addresses by registry index."""
         return tuple(one.answer.author for one in self.approvals)
+
+    @property
+    def rules(self) -> tuple[tuple[Rule, ...], ...]:
+        """The rules that each approval proposes."""
+        return tuple(one.answer.rules for one in self.approvals)
 
     def require_authentic(self) -> None:
         """Raise VerificationError unless every member has approved the study with so many members."""

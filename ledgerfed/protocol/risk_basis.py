@@ -9,7 +9,7 @@ Rules:
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import lru_cache
@@ -20,10 +20,11 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Document, Record, unset, without_unset
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk_rule import MOST_RULES, Rule, union
 
 AUTO: Final = "auto"
 MAX_GROUPS: Final = 64
+FLAG_SCALE: Final = "0.5"
 USUAL_LIMIT: Final = 4
 WIDEST_LIMIT: Final = 64
 """In scales from the centre."""
@@ -188,7 +189,7 @@ class RiskBasis(Document):
             raise InvalidValueError(f"a modality is named twice in {', '.join(self.modalities)}")
         if strangers := {column.modality for column in self.columns} - {*self.modalities}:
             raise InvalidValueError(f"no encoder is named for the modality {min(strangers)!r}")
-        read = {(rule.modality, one.feature) for rule in self.rules for one in rule.conditions}
+        read = {feature for rule in self.rules for feature in rule.features}
         if unknown := read - {(c.modality, c.feature) for c in self.columns if c.shape is Shape.LINEAR}:
             raise InvalidValueError(f"a rule reads {min(unknown)[1]!r:.80}, which has no column of its own")
         points = self.points
@@ -216,6 +217,25 @@ class RiskBasis(Document):
     def cut_at(self, limit: int | None) -> RiskBasis:
         """Return the basis with a limit that a member or a model declares; None keeps its own."""
         return self if limit in (None, self.limit) else replace(self, limit=limit or 0)
+
+    def with_rules(self, proposals: Iterable[Sequence[Rule]]) -> RiskBasis:
+        """Return the basis with the union of the proposals in place of its rules, in a group of their own.
+
+        A rule on a feature without a column is left out, so that no member's rule can hold a study up.
+        """
+        bare = replace(self, columns=tuple(column for column in self.columns if column.rule is None))
+        known = {(c.modality, c.feature) for c in bare.columns if c.shape is Shape.LINEAR}
+        usable = ([rule for rule in own if rule.features <= known] for own in proposals)
+        group = min(bare.groups, MAX_GROUPS - 1)
+        columns = (
+            Column(one.modality, one.label, "0", FLAG_SCALE, None, Shape.RULE, group, flag=True, rule=one)
+            for one in union(usable, min(MOST_RULES, MAX_WIDTH - bare.width))
+        )
+        return replace(bare, columns=(*bare.columns, *columns))
+
+    def with_further_rules(self, proposals: Iterable[Sequence[Rule]]) -> RiskBasis:
+        """Return the basis of a study whose approvals propose these rules; one without rules gets none."""
+        return self.with_rules([self.rules, *proposals]) if self.rules else self
 
     @property
     def parts(self) -> int:

@@ -65,6 +65,11 @@ class Rule(Record):
             )
 
     @property
+    def features(self) -> set[tuple[str, str]]:
+        """The modality and name of each feature that the rule reads."""
+        return {(self.modality, one.feature) for one in self.conditions}
+
+    @property
     def label(self) -> str:
         """The rule in words, such as "age above 70 and not ward=cardiac"."""
         return " and ".join(one.label for one in self.conditions)

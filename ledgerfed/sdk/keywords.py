@@ -322,6 +322,14 @@ class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
             settings={"metavar": "MEMBERS"},
         ),
     ]
+    rules: Annotated[
+        bool | None,
+        Option(
+            "Propose rules from your cases to a risk study with interactions; all members see their "
+            "thresholds. Default: yes, or as in your last approval.",
+            flag="--rules/--no-rules",
+        ),
+    ]
 
 
 class JoinKeywords(TableKeywords, RunKeywords, ClientKeywords, PortKeywords, total=False):

@@ -140,6 +140,7 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         earlier = inherited_files(book.home, name)
         files = replace(earlier, modalities={**earlier.modalities, **files.modalities})
     names_more = table or files != before or given["family"] or given["other_size"] or given["expose"]
+    names_more = names_more or given["rules"] is not None
     has_named_task = (record.folder / JOINED).exists()
     return Contribution(
         source=files.source,
@@ -151,6 +152,7 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         least=given["least"],
         expose=listed_names(given["expose"]),
         keeps_rows=given["least"] is not None and not names_more,
+        rules=given["rules"],
     )
 
 

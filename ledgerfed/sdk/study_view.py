@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.audit.checkpoint import Checkpoint
 from ledgerfed.display.text import visible
@@ -22,7 +22,7 @@ from ledgerfed.node.runtime.studies.brief import exposures_in_words
 from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
 from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
-from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table
+from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table, unsigned_rules
 from ledgerfed.node.runtime.studies.wording import (
     for_people,
     proposed_in_words,
@@ -30,6 +30,8 @@ from ledgerfed.node.runtime.studies.wording import (
     settings_in_words,
 )
 from ledgerfed.protocol.privacy import SECURE_SUM
+
+_OWN_RULES: Final = "Your approval shows all members these rules from your cases (--no-rules proposes none)"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,7 +41,7 @@ class StudyView:
     `disclosure` says what would leave the site, and `site` how the study stands to the site's policy and its
     other studies. `brief` has the worst case in five answers, by question. A root study has none of these.
     `table` says whether the table that was named fits the study. `checkpoint` has the two hashes that confirm
-    a report, if this site has kept them.
+    a report, if this site has kept them. `rules` are those that an approval with that table would propose.
     """
 
     summary: StudySummary
@@ -50,6 +52,7 @@ class StudyView:
     brief: Mapping[str, str] = field(default_factory=dict)
     table: TableCheck | None = None
     checkpoint: Checkpoint | None = None
+    rules: tuple[str, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -61,6 +64,7 @@ class StudyView:
             "brief": [{"question": question, "answer": answer} for question, answer in self.brief.items()],
             "table": None if self.table is None else self.table.document(),
             "checkpoint": None if self.checkpoint is None else self.checkpoint.document(),
+            "rules": [*self.rules],
         }
 
     def lines(self) -> Iterator[str]:
@@ -82,6 +86,7 @@ class StudyView:
         yield from settings_lines(self.settings, study.predecessor, self.differences)
         for part in (self.disclosure, self.site, self.table):
             yield from () if part is None else part.lines()
+        yield from section(_OWN_RULES, self.rules)
 
     def brief_lines(self) -> Iterator[str]:
         """Yield what a site reads before it signs: the purpose, the five lines, and what holds it up."""
@@ -91,6 +96,7 @@ class StudyView:
         yield from succession_lines(study.predecessor, self.differences)
         yield from about_added_modalities(self.settings, self.differences)
         yield from () if self.site is None else self.site.brief_lines()
+        yield from section(_OWN_RULES, self.rules)
 
     def _hashes(self) -> list[str]:
         command = f"ledgerfed audit hashes --study {shlex.quote(self.summary.name)}"
@@ -136,6 +142,7 @@ def study_view(
         site=site_view(book.home, name, brought, tell),
         brief=disclosure.brief(exposures_in_words(record)),
         table=check_table(record, brought, tell) if brought and checks_table else None,
+        rules=unsigned_rules(record, brought, tell) if brought else (),
         checkpoint=None if record.federation is None else kept_checkpoint(record.folder, record.federation),
     )
 
@@ -209,5 +216,6 @@ def _reply(reply: Reply) -> str:
     said += f", with at most {reply.size:,} rows" if reply.size else ""
     said += f", for {reply.fewest} members or more" if reply.fewest else ""
     said += f"; accepts exposing {', '.join(reply.exposes)}" * bool(reply.exposes)
+    said += f"; proposes the rules {'; '.join(reply.rules)}" * bool(reply.rules)
     said += "; votes to close it" * reply.votes_to_close
     return f"{reply.member}: {said}" + (f"; its reason: {reply.reason}" if reply.reason else "")

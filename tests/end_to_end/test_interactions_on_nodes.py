@@ -1,4 +1,4 @@
-"""Nodes without a common modality certify a model with the rules of two members."""
+"""Nodes without a common modality certify a model with the rules of all members."""
 
 import shlex
 import sys

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import astuple, replace
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, VerificationError
@@ -16,6 +17,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.replay.events import Genesis, LedgerEvent, OwnershipTransferred
 from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.protocol.transcript import genesis, registry_hash
 from ledgerfed.transport import Peer
@@ -51,14 +53,18 @@ def require_fit_for_study(settings: Settings, name: str) -> None:
         raise InvalidValueError("a site must be able to leave a study; set closed = false")
 
 
-def configuration_for(proposal: StudyProposal, members: int) -> FederationConfig:
+def configuration_for(
+    proposal: StudyProposal, members: int, rules: Sequence[Sequence[Rule]] = ()
+) -> FederationConfig:
     """Return the configuration of a study of so many members, without their declared sizes and the charter.
 
+    `rules` are those of their approvals.
     Raises:
         InvalidValueError: as `settings_of`, or the settings do not allow so many members.
     """
     seconds = proposal.block_millis / 1000
-    config = replace(settings_of(proposal), members=members).configuration(members, seconds)
+    settings = replace(settings_of(proposal), members=members)
+    config = (settings.with_rules(rules) if any(rules) else settings).configuration(members, seconds)
     if proposal.is_embedded:
         return replace(config, windows=with_time_to_object(config.windows, seconds))
     return config
@@ -79,7 +85,7 @@ def configuration_of(charter: Charter) -> FederationConfig:
     """Return the first configuration of the study with this charter; raises as `configuration_for`."""
     answers = [one.answer for one in charter.approvals]
     members = [Peer(one.author, name=to_hex(one.author), stake=one.stake) for one in answers]
-    config = founding_roster(configuration_for(charter.proposal, len(members)), members)
+    config = founding_roster(configuration_for(charter.proposal, len(members), charter.rules), members)
     return replace(config, charter=charter.hash())
 
 

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from ledgerfed.node.runtime.site import Site
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.protocol.risk_rule import Rule
     from ledgerfed.protocol.totals import DeclaredSize
 
 
@@ -124,6 +125,11 @@ class Task(TaskSettings):
         """Return what a founding member states of itself under the scheme `sum` or `vector`; else None."""
         del site, settings
         return None
+
+    def rules(self, site: Site, settings: Any, most: int) -> tuple[Rule, ...]:
+        """Return at `most` so many rules from a site's files for its approval; only risk models take any."""
+        del site, settings, most
+        return ()
 
     def data_use(self, config: FederationConfig) -> DataUse:
         """Return what the task reads at a site, what it computes and how often, for `study show`."""

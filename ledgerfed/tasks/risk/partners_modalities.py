@@ -39,7 +39,7 @@ def kept_from(basis: RiskBasis, own: Modalities) -> dict[str, ModalitySettings]:
     return {
         one.name: replace(
             own.get(one.name) or kept_settings(one),
-            kept_columns=tuple(c for c in basis.columns if c.modality == one.name),
+            kept_columns=tuple(c for c in basis.columns if c.modality == one.name and c.rule is None),
         )
         for one in basis.encodings
     }

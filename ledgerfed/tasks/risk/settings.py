@@ -6,6 +6,7 @@ founder's files, and travels to partners in `RiskDecisions`.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from math import log2
 from typing import Any, ClassVar, Self
@@ -16,6 +17,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import without_unset
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_9
 from ledgerfed.released import keep_positions
@@ -75,6 +77,9 @@ class RiskDecisions(Settings):
     def in_force(self, config: FederationConfig, members: int) -> Self:
         fit = DESCENT if config.has_descent else None
         return replace(Settings.in_force(self, config, members), fit=fit, rules=_named_rules(config))
+
+    def with_rules(self, proposals: Sequence[Sequence[Rule]]) -> Self:
+        return replace(self, basis=self.require_basis().with_further_rules(proposals))
 
     def require_basis(self) -> RiskBasis:
         """Return the basis; ConfigurationError: there is none yet."""

@@ -122,10 +122,15 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
         "intercept": "one for each member" if basis.site_intercepts else "shared",
         "shape": "linear, and the size of deviations" if _bends(basis) else "linear",
         **({"regime": regime_in_words(basis.points)} if basis.points else {}),
-        **({"interactions": "; ".join(rule.label for rule in basis.rules)} if basis.rules else {}),
+        **({"interactions": _rules_in_words(basis)} if basis.rules else {}),
         "cut": f"at {basis.limit} scales from the centre" if basis.limit else "nowhere",
         "ranges" if basis.has_ranges else "units": "; ".join(units),
     }
+
+
+def _rules_in_words(basis: RiskBasis) -> str:
+    listed = "; ".join(rule.label for rule in basis.rules)
+    return f"each approval may add rules, which take the places of the last of these: {listed}"
 
 
 def _predictors(basis: RiskBasis) -> Iterator[tuple[str, str]]:

@@ -28,12 +28,14 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.tasks.risk import data_use, init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps
 from ledgerfed.tasks.risk.founding import decisions_of, outcomes_source, settled_basis, shown_basis
 from ledgerfed.tasks.risk.lines import read_decisions, risk_lines
 from ledgerfed.tasks.risk.member import RiskMember, open_risk
+from ledgerfed.tasks.risk.model.boosted_rules import propose_rules
 from ledgerfed.tasks.risk.noise_defaults import fewest_noisy
 from ledgerfed.tasks.risk.options import GROUPS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
@@ -96,7 +98,8 @@ class RiskPrediction(Task):
         sizes = "; your numbers of cases and patients, to a power of two" if is_sized else ""
         if settings.stated_cases:
             sizes = "; your number of cases, to a power of two"
-        return f"the names of your variables and categories; the {units} of your features{sizes}"
+        rules = "; the thresholds of your rules" * bool(settings.require_basis().rules)
+        return f"the names of your variables and categories; the {units} of your features{sizes}{rules}"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         basis = settled_basis(home, founder, tell)
@@ -125,6 +128,12 @@ class RiskPrediction(Task):
         require_among(site.modalities, basis.modalities, needs_units=True)
         places, hidden = resolved_places(site.modalities), settings.privacy is not None
         told_files(site.home, source, places, basis, site.tell, hidden=hidden)
+
+    def rules(self, site: Site, settings: RiskDecisions, most: int) -> tuple[Rule, ...]:
+        if not (basis := settings.require_basis()).rules:
+            return ()
+        source, places = outcomes_source(site.source).resolved(), resolved_places(site.modalities)
+        return propose_rules(basis, own_cohort(source, places, basis, work_in(site.home, site.tell)), most)
 
     def data_use(self, config: FederationConfig) -> DataUse:
         return data_use.data_use(config)

@@ -11,9 +11,11 @@ import pytest
 from support.harness.node_processes import called
 
 import ledgerfed as lf
+from ledgerfed.audit.approved import require_as_approved
 from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import ConfigurationError, LedgerFedError
-from ledgerfed.membership.studies.genesis import settings_of
+from ledgerfed.errors import ConfigurationError, LedgerFedError, VerificationError
+from ledgerfed.membership.studies.genesis import configuration_of, settings_of
+from ledgerfed.protocol.charter import Charter
 from ledgerfed.protocol.risk_basis import Shape
 from ledgerfed.sdk.own_files import own_files
 from ledgerfed.tasks.risk.cohort_files import own_tables
@@ -224,18 +226,34 @@ def test_an_event_log_keeps_its_horizon_and_both_modalities(sites, members):
 
 
 @pytest.mark.ci
-def test_a_successor_with_interactions_keeps_the_rules_of_a_modality_that_its_proposer_lacks(sites, members):
-    north, south, _ = members
-    table = pd.read_csv("both.csv")
-    table.assign(smokes=table["y"].where(table.index % 4 > 0, 1 - table["y"])).to_csv("both.csv", index=False)
-    north.propose("first", "both.csv", task="risk", interactions=True, purpose="Predict")
-    earlier = settings(sites, "first").basis.rules
-    assert any(one.threshold is None for rule in earlier[:64] for one in rule.conditions)
+def test_approvals_add_the_rules_that_their_members_have_read(sites, members):
+    north, south, east = members
+    north.propose("first", "outcomes.csv", task="risk", modalities=LABS, interactions=True, purpose="Predict")
+    sites.share()
     again = {"predecessor": "first", "modalities": VITALS}
-    south.draft("both", "outcomes.csv", interactions=True, write="f.toml", **again)
-    south.propose("both", file="f.toml", purpose="More")
-    rules = settings(sites, "both").basis.rules
-    assert {rule.modality for rule in rules} == {"attributes", "vitals"}
-    assert {*earlier[:64]} <= {*rules}  # half of the room
+    south.propose("both", "outcomes.csv", interactions=True, purpose="More", **again)
+    proposed = settings(sites, "both").basis.rules
+    assert {rule.modality for rule in proposed} == {"vitals"}
+
+    place = "--dir", str(sites.home("north"))
+    shown = called("study", "show", "both", "--data", "outcomes.csv", "--modality", "labs=labs.csv", *place)
+    read = north.studies["both"].show("outcomes.csv", modalities=LABS).rules
+    assert 10 < len(read) <= 26  # five are invited
+    assert all(f"\n  {rule}\n" in shown.out for rule in read)
+    assert north.studies["both"].approve().own.rules == read
+    assert east.studies["both"].approve("outcomes.csv", modalities=LABS, rules=False).own.rules == ()
+    assert east.studies["both"].approve("outcomes.csv").own.rules == ()
+
+    sites.share()
+    record = sites.record("east", "both")
+    charter = Charter(record.signed, tuple(record.approvals(record.invited)))
+    config = configuration_of(charter)
+    assert [rule.label for rule in config.risk.rules if rule.modality == "labs"] == [*read]
+    assert [rule for rule in config.risk.rules if rule.modality == "vitals"] == [*proposed[: 128 - len(read)]]
+    require_as_approved(record.proposal, config, charter.rules)
+    with pytest.raises(VerificationError, match="another plan"):
+        require_as_approved(record.proposal, config)
+
     south.propose("none", "outcomes.csv", purpose="More", **again)
     assert not settings(sites, "none").basis.rules
+    assert north.studies["none"].approve().own.rules == ()

@@ -1,5 +1,6 @@
 """Rules from the members' boosted trees, as columns of a risk model; all data are generated."""
 
+from dataclasses import replace
 from functools import cache
 
 import numpy as np
@@ -16,7 +17,6 @@ from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.export import exported
 from ledgerfed.tasks.risk.model.founding import propose_basis
 from ledgerfed.tasks.risk.model.options import RiskOptions
-from ledgerfed.tasks.risk.model.rule_columns import with_rules
 
 from .test_export import by_script
 
@@ -64,9 +64,10 @@ def test_a_founder_pins_rules_with_five_patients_on_each_side():
     held = cohort.design.recorded[:, [column.rule is not None for column in basis.columns]]
     assert min((held == side).sum(0).min() for side in (0, 1)) >= 5
     assert not propose_rules(basis, cohort[np.arange(40) < 9], 10)
-    assert with_rules(basis, []) == propose_basis(data, RiskOptions(regime="none"))[0]
-    with pytest.raises(InvalidValueError, match="'height'"):
-        with_rules(basis, [[rule("height")]])
+    assert basis.with_rules([]) == propose_basis(data, RiskOptions(regime="none"))[0]
+    assert basis.with_further_rules([[rule("height")]]) == basis  # no member can hold the study up
+    with pytest.raises(InvalidValueError, match="has no column of its own"):
+        replace(basis, columns=tuple(column for column in basis.columns if column.rule))
 
 
 @pytest.mark.slow

@@ -58,6 +58,7 @@ from ledgerfed.protocol.charter import (
     study_digest,
 )
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.protocol.risk_rule import Rule, share_of
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.chain_place import remembered_chain
@@ -96,6 +97,7 @@ class Contribution:
     leaves the number as it is. It accepts that the difference from an
     earlier study shows the figures of the members named in `expose`, and of those that it has named before.
     If it `keeps_rows`, an approval that stands is signed again with that number, and no file is read.
+    Whether it proposes `rules` for a risk model stays as in its last approval, if that is None.
     """
 
     source: Source
@@ -107,6 +109,7 @@ class Contribution:
     least: int | None = None
     expose: Sequence[str] = ()
     keeps_rows: bool = False
+    rules: bool | None = None
 
     def site(self, folder: Path, tell: Reporter) -> Site:
         """Return the files and options as a task takes them, for a study in this folder."""
@@ -229,7 +232,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         and given.answer.stance is Stance.APPROVE
     ):
         if (given.answer.least, given.answer.lowers) != (least, lowers):
-            kept: dict[str, Any] = {"stake": given.answer.stake, "exposes": given.answer.exposes}
+            kept: dict[str, Any] = {key: getattr(given.answer, key) for key in ("stake", "exposes", "rules")}
             book.add_answer(
                 record, _signed(signer, record, Stance.APPROVE, least=least, lowers=lowers, **kept)
             )
@@ -244,7 +247,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         task.check(site, settings)
     except UnknownModalityError as error:
         raise refusal_in_study(error, book, name, signer.address, site, USUAL_LEAST) from error
-    stake = task.stake(site, settings)
+    stake, rules = task.stake(site, settings), rules_to_sign(record, signer.address, brought, site)
     usual = startup_of(settings, "", None, brought.source, Links())
     startup = replace(
         usual,
@@ -263,13 +266,28 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         before = newest.answer.exposes if newest and newest.answer.stance is Stance.APPROVE else ()
         if is_signed and newest is not None:  # any other would take a member out of a study that has started
             stake = newest.answer.stake
-            is_signed = (newest.answer.least, newest.answer.lowers) == (least, lowers)
+            rules = rules if record.start is None else newest.answer.rules
+            is_signed = (newest.answer.least, newest.answer.lowers, newest.answer.rules) == (
+                least,
+                lowers,
+                rules,
+            )
         else:
             _report_size(stake, settings, tell)
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
             said: dict[str, Any] = {"stake": stake, "least": least, "lowers": lowers, "exposes": exposes}
-            book.add_answer(record, _signed(signer, record, Stance.APPROVE, **said))
+            book.add_answer(record, _signed(signer, record, Stance.APPROVE, rules=rules, **said))
     return book.record_in(folder)
+
+
+def rules_to_sign(record: StudyRecord, member: bytes, brought: Contribution, site: Site) -> tuple[Rule, ...]:
+    """Return the rules that a member's approval would propose; the proposer's stand in the settings."""
+    proposal, newest = record.proposal, record.newest(member)
+    has_refrained = newest is not None and newest.answer.stance is Stance.APPROVE and not newest.answer.rules
+    is_wanted = not has_refrained if brought.rules is None else brought.rules
+    if not is_wanted or record.start is not None or member == proposal.author:
+        return ()
+    return task_named(proposal.task).rules(site, settings_of(proposal), share_of(len(proposal.invited)))
 
 
 def answer_study(
@@ -337,7 +355,7 @@ def invite_to_study(home: Path, name: str, guests: Sequence[str]) -> StudyRecord
         raise ConflictError(f"{who} is invited to {name!r} already, and can approve it until it starts")
     if invites := {*named} - {*approval.invites}:
         configuration_for(record.proposal, len({*record.invited, *named}))
-        said = {key: getattr(approval, key) for key in ("stake", "least", "lowers", "exposes")}
+        said = {key: getattr(approval, key) for key in ("stake", "least", "lowers", "exposes", "rules")}
         book.add_answer(record, _signed(signer, record, Stance.APPROVE, invites=invites, **said))
     return book.record_in(record.folder)
 

@@ -68,7 +68,7 @@ class Reply:
     """An invited `member`'s `part`, with the Unix `time` and the `reason` of its newest answer.
 
     Its approval states `least` members, and holds for the `fewest`, which the proposal may raise. `size` is
-    its public bound on its rows. It accepts that the study `exposes` these members.
+    its public bound on its rows. It accepts that the study `exposes` these members. It proposes `rules`.
     """
 
     member: str
@@ -80,6 +80,7 @@ class Reply:
     votes_to_close: bool = False
     exposes: tuple[str, ...] = ()
     fewest: int | None = None
+    rules: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -311,7 +312,8 @@ def _reply(record: StudyRecord, member: bytes, names: Mapping[bytes, str]) -> Re
     )
     size = None if answer.stake is None else answer.stake.size
     exposes = tuple(names.get(one, to_hex(one)) for one in answer.exposes)
-    return replace(reply, time=answer.time, reason=answer.reason, size=size, exposes=exposes)
+    rules = tuple(rule.label for rule in answer.rules)
+    return replace(reply, time=answer.time, reason=answer.reason, size=size, exposes=exposes, rules=rules)
 
 
 def _detail(record: StudyRecord, part: Part, answers: tuple[Reply, ...], wait: Wait | None) -> str:

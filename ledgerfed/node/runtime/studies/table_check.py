@@ -13,7 +13,8 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
-from ledgerfed.node.runtime.studies.answering import Contribution
+from ledgerfed.node.runtime.storage.directory import own_signer
+from ledgerfed.node.runtime.studies.answering import Contribution, rules_to_sign
 from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.task import task_for
 
@@ -56,3 +57,16 @@ def check_table(record: StudyRecord, brought: Contribution, tell: Reporter) -> T
         except LedgerFedError as error:
             return TableCheck(str(error), tuple(notes))
     return TableCheck(None, tuple(notes))
+
+
+def unsigned_rules(record: StudyRecord, brought: Contribution, tell: Reporter) -> tuple[str, ...]:
+    """Return in words the rules that an approval with these files would make public."""
+    if brought.keeps_rows or not may_load(record, brought.task):
+        return ()
+    book = StudyBook(record.folder)
+    with book.draft() as scratch:
+        try:
+            rules = rules_to_sign(record, own_signer(book.home).address, brought, brought.site(scratch, tell))
+        except LedgerFedError:  # `check_table` and the approval refuse these files, with the remedy
+            return ()
+    return tuple(rule.label for rule in rules)

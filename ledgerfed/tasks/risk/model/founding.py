@@ -18,7 +18,7 @@ from ledgerfed.data.modalities.static import INDICATORS, indicator_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis
+from ledgerfed.protocol.risk_basis import AUTO, FLAG_SCALE, MAX_GROUPS, Column, RiskBasis
 from ledgerfed.released import keep_released
 from ledgerfed.tasks.risk.model.baseline import KNOTS
 from ledgerfed.tasks.risk.model.checks import LEVELS, leading, off_by_a_factor
@@ -28,19 +28,13 @@ from ledgerfed.tasks.risk.model.data import RiskData, Tables, encode_all, labell
 from ledgerfed.tasks.risk.model.default_indicators import with_indicators
 from ledgerfed.tasks.risk.model.default_window import with_steady_statistics, with_window
 from ledgerfed.tasks.risk.model.event_tables import expected_in, timelines, without_lacking
-from ledgerfed.tasks.risk.model.kept_columns import (
-    kept_offers,
-    kept_rules,
-    kept_units,
-    with_kept_predictors,
-    with_regime,
-)
+from ledgerfed.tasks.risk.model.kept_columns import kept_offers, kept_units, with_kept_predictors, with_regime
 from ledgerfed.tasks.risk.model.offers import Offer, offers_of, within_width
 from ledgerfed.tasks.risk.model.one_table import chosen_modality, joined, knowing, predictors_of, roles_of
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.products import WIDEST, Founding
-from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note, with_rules
-from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
+from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note
+from ledgerfed.tasks.risk.model.units import FEWEST_VALUES, as_range, column_of, decimal
 
 INTERVALS: Final = 4
 LIMIT: Final = 4
@@ -86,7 +80,7 @@ def propose_basis(
         origins = {name: table.origin for name, table in found.tables.items()}
         own = replace(found, encodings=(*found.encodings, *basis.encodings[len(found.encodings) :]))
         cohort = cohort_of(basis, found.outcomes, as_pinned(own, basis).encoded, origins, data.confirmed)
-        basis = with_rules(basis, [*proposals_of(basis, [cohort]), *kept_rules(basis, options)])
+        basis = basis.with_rules(proposals_of(basis, [cohort]))
         left_out = *left_out, rules_note(basis)
     return basis, (*found.notes, *left_out)
 

@@ -3,8 +3,7 @@
 Rules:
 - a kept column has its earlier units, which are public already;
 - it competes for the model's width by the same ranks as the proposer's own (`risk.model.offers`);
-- a product is kept while its operating point is one of the new basis;
-- a rule is kept while the new basis has all its features.
+- a product is kept while its operating point is one of the new basis.
 
 Internal: it may change in any release.
 """
@@ -20,8 +19,7 @@ from ledgerfed.data.modalities.encoder import ModalityTable
 from ledgerfed.data.modalities.labels import label
 from ledgerfed.data.modalities.source import find_name
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import AUTO, Column, Point, RiskBasis, Shape
-from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.risk_basis import AUTO, Column, Point, Shape
 from ledgerfed.tasks.risk.model.offers import Offer, rank_of
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions
 from ledgerfed.tasks.risk.model.products import Founding, with_products
@@ -35,11 +33,10 @@ def kept_units(name: str, options: RiskOptions, *, coarse: bool) -> dict[str, Co
 
 
 def kept_offers(encoding: Encoding, options: RiskOptions, *, coarse: bool) -> Iterator[Offer]:
-    """Yield the columns of a modality that the proposer lacks, but for rules and operating points."""
+    """Yield the columns of a modality that the proposer lacks, but for those of operating points."""
     statistics = defaultdict[str, list[str]](list)
     bends = options.nonlinear and not options.is_plain
-    kept = (one for one in options.kept if one.modality == encoding.name)
-    for column in (one for one in kept if one.point is None and one.rule is None):
+    for column in (one for one in options.kept if one.modality == encoding.name and one.point is None):
         is_statistic = encoding.encoder == "window" and not column.flag
         variable, _, kind = column.feature.rpartition(".") if is_statistic else (column.feature, "", "")
         if kind not in (known := statistics[variable]):
@@ -48,17 +45,6 @@ def kept_offers(encoding: Encoding, options: RiskOptions, *, coarse: bool) -> It
             rank = rank_of(column.shape, kind, known[: known.index(kind)])
             group = encoding.name, column.shape, str(column.group)
             yield Offer(_suited(column, options, coarse=coarse), group, rank)
-
-
-def kept_rules(basis: RiskBasis, options: RiskOptions) -> list[list[Rule]]:
-    """Return the earlier rules of each modality that the proposer lacks, best first."""
-    shared = {(one.modality, one.feature) for one in basis.columns if one.shape is Shape.LINEAR}
-    rules = [
-        one.rule
-        for one in options.kept
-        if one.rule and all((one.modality, part.feature) in shared for part in one.rule.conditions)
-    ]
-    return [[rule for rule in rules if rule.modality == one.name] for one in options.lacking]
 
 
 def with_regime(founding: Founding, taken: Sequence[Offer], room: int) -> tuple[list[Offer], list[str]]:

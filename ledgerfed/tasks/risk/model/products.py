@@ -23,7 +23,7 @@ from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import AUTO, Column, Point, Shape, regime_in_words
+from ledgerfed.protocol.risk_basis import AUTO, FLAG_SCALE, Column, Point, Shape, regime_in_words
 from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, Variable, off_by_a_factor
 from ledgerfed.tasks.risk.model.offers import Offer
@@ -31,7 +31,7 @@ from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, candidates
 from ledgerfed.tasks.risk.model.options import NONE, RiskOptions, read_regime, regime_setting
 from ledgerfed.tasks.risk.model.other_units import counted_as_missing, levels_among
 from ledgerfed.tasks.risk.model.regime import Regime, Sample, found_regime, named_regime
-from ledgerfed.tasks.risk.model.units import FLAG_SCALE, as_range, column_of, rounded_units, standardised
+from ledgerfed.tasks.risk.model.units import as_range, column_of, rounded_units, standardised
 
 MOST_PRODUCTS: Final = 256
 """Products of further statistics are added by rank up to so many; those of levels while there is room."""

@@ -1,41 +1,26 @@
-"""Makes the members' rules columns of a basis, with a ridge group of their own.
+"""The rules of all members of a simulation or of a fold, and the note on them.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 import numpy as np
 
-from ledgerfed.protocol.payload import MAX_WIDTH
-from ledgerfed.protocol.risk_basis import MAX_GROUPS, Column, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.risk_rule import MOST_RULES, Rule, share_of, union
 from ledgerfed.tasks.risk.model.boosted_rules import FEWEST_UNITS, propose_rules
 from ledgerfed.tasks.risk.model.cohort import Cohort
-from ledgerfed.tasks.risk.model.units import FLAG_SCALE, Design, design_in, rule_values
-
-
-def with_rules(basis: RiskBasis, proposals: Iterable[Sequence[Rule]]) -> RiskBasis:
-    """Return the basis with the union of the proposals in place of its rules.
-
-    Raises:
-        InvalidValueError: a rule is on a feature that the basis lacks.
-    """
-    bare = replace(basis, columns=tuple(column for column in basis.columns if column.rule is None))
-    group = min(bare.groups, MAX_GROUPS - 1)
-    columns = (
-        Column(one.modality, one.label, "0", FLAG_SCALE, shape=Shape.RULE, group=group, flag=True, rule=one)
-        for one in union(proposals, min(MOST_RULES, MAX_WIDTH - bare.width))
-    )
-    return replace(bare, columns=(*bare.columns, *columns))
+from ledgerfed.tasks.risk.model.units import Design, design_in, rule_values
 
 
 def proposals_of(basis: RiskBasis, cohorts: Collection[Cohort]) -> list[tuple[Rule, ...]]:
-    """Return each member's share of the rules."""
-    return [propose_rules(basis, cohort, share_of(len(cohorts))) for cohort in cohorts]
+    """Return the members' rules as in a study: the first proposes it, and each other adds its share."""
+    shares = [MOST_RULES, *[share_of(len(cohorts))] * (len(cohorts) - 1)]
+    return [propose_rules(basis, cohort, most) for cohort, most in zip(cohorts, shares, strict=False)]
 
 
 def rules_note(basis: RiskBasis) -> str:

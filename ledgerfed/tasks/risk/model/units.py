@@ -14,7 +14,7 @@ import numpy as np
 from ledgerfed.audit.results.odds_ratios import MEAN_DEVIATION
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.risk_basis import Column, Point, RiskBasis, Shape
+from ledgerfed.protocol.risk_basis import FLAG_SCALE, Column, Point, RiskBasis, Shape
 from ledgerfed.protocol.risk_rule import Rule
 
 FEWEST_VALUES: Final = 5
@@ -22,7 +22,6 @@ FEWEST_VALUES: Final = 5
 TAIL: Final = 0.025
 """The share of values at each end that is winsorised, so that typing errors do not set a scale."""
 SKEWED: Final = 1.0
-FLAG_SCALE: Final = "0.5"
 
 
 @dataclass(frozen=True, slots=True, eq=False)

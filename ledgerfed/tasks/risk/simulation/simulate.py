@@ -52,7 +52,7 @@ from ledgerfed.tasks.risk.model.one_table import (
 from ledgerfed.tasks.risk.model.options import RiskOptions
 from ledgerfed.tasks.risk.model.own_settings import OwnSettings
 from ledgerfed.tasks.risk.model.predict import doubts, traced
-from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note, with_rules
+from ledgerfed.tasks.risk.model.rule_columns import proposals_of, rules_note
 from ledgerfed.tasks.risk.model.short_history import with_short_histories
 from ledgerfed.tasks.risk.model.site_differences import under_other_names, with_other_codes
 from ledgerfed.tasks.risk.model.units import design_of
@@ -76,7 +76,7 @@ from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 SHOWN: Final = 8
 WITH_WHY: Final = 3
-_ON_NODES: Final = "here every member proposed rules; on nodes, only who proposes a study does"
+_ON_NODES: Final = "every member proposed rules, as in a study; after `ledgerfed init`, only the founder does"
 
 
 @simulates(*GROUPS)
@@ -166,7 +166,7 @@ def simulate_risk(
     found = as_pinned(found, basis)
     if options.interactions:
         proposers = [member_cohort(basis, found, *one, settings.confirmed(one[0])) for one in members.items()]
-        basis = with_rules(basis, proposals_of(basis, proposers))
+        basis = basis.with_rules(proposals_of(basis, proposers))
         left_out = *left_out, rules_note(basis), *[_ON_NODES] * bool(basis.rules)
     cohorts = {
         name: member_cohort(basis, found, name, cases, settings.confirmed(name))
