@@ -868,7 +868,7 @@ def shares_beyond(steps, usual, beyond, penalty, effect, tiny):
     return [0.0] * len(steps)
 
 
-def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), caps=(), tiny=()):
+def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), caps=(), tiny=(), spared=()):
     """Return the Q16 score of each step; `prior` are the usual weights. Rules 7 add `full` and `caps`."""
     clipped, is_penalised = [1.0] * len(steps), has_ridge(basis)
     claimed = [sqrt(sum(dot(row, row) for row in information)) for information, _ in steps]
@@ -887,6 +887,7 @@ def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), ca
     refused, agreed = calibrated_shares(
         steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused, caps
     )
+    agreed = [1.0 if i in spared else share for i, share in enumerate(agreed)]
     kept = [0 if i in refused else share for i, share in enumerate(map(mul, clipped, agreed))]
     kept = [1] * len(steps) if not is_penalised else first if kept == clipped else filtered(kept)
     if full and is_penalised:
@@ -968,6 +969,10 @@ def scores_among(authors, config, turn, openings, blobs):
         for v in struct.unpack_from(f"<{len(penalty)}q", blobs[turn["base"]], 48)
     ]
     trusted = [trainer_reputation(row) > least for row in rows]
+    held = [{*range(len(basis["encodings"]))} - {*summary["absent"]} for summary in summaries]
+    pairs = combinations(range(len(basis["encodings"])) if config["rules"] >= 9 else (), 2)
+    holders = ([i for i, own in enumerate(held) if {*pair} <= own] for pair in pairs)
+    spared = {found[0] for found in holders if len(found) == 1}
 
     @cache
     def scores(seed=0, size=0.0):
@@ -976,7 +981,9 @@ def scores_among(authors, config, turn, openings, blobs):
 
         random = Random(seed)
         steps = [(evenly(each(shaken, matrix)), [*map(shaken, moment)]) for matrix, moment, _ in updates]
-        return step_scores(steps, prior, basis, base, penalty, effect, trusted, *sizes, tiny=tiny)
+        return step_scores(
+            steps, prior, basis, base, penalty, effect, trusted, *sizes, tiny=tiny, spared=spared
+        )
 
     return scores
 
@@ -2021,6 +2028,7 @@ class Descent:
             [int(own <= j < own + k or j == self.q - 1) for j in range(self.q)] for k in range(knots)
         ]
         self.cells += [[int(j + 1 == k) for j in range(self.q)] for k in range(own + 1) if own]
+        self.has_excess = config["rules"] >= 9 and self.fit["steps"] + 1 == config["privacy"]["steps"]
         self.kinds, self.ridge = 2 if own else 1, 19660 * self.p
         if self.basis["ridge"] != "auto":
             self.ridge = min(1 << 46, int(Fraction(self.basis["ridge"]) * ONE))
@@ -2042,7 +2050,8 @@ class Descent:
         (_, reach, middle), c = self.allowance(cases), len(self.cells)
         gradient = (isqrt(self.p * (45875 * 256 * reach) ** 2) >> 32) + 1
         by_cell = [(c, 3 * reach + ONE >> 8), (c, 2 * middle)]
-        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30)]
+        excess = [(1, min(cases, self.fit["usual"]) << 7)] * self.has_excess
+        return [(self.p, gradient), *by_cell, (1, middle), (1, middle), (1, 1 << 30), *excess]
 
     def check_declared(self, member, cases, votes):
         """Check that a member may be in the sum with these cases and votes."""
@@ -2148,6 +2157,7 @@ class Descent:
     def stepped(self, fit, total):
         p, c, scale = self.p, len(self.cells), self.config["theta_scale"]
         counts, _, middles = map(sum, turned([*map(self.allowance, fit["cases"])]))
+        total, excess = (total[:-1], total[-1] << 8) if self.has_excess else (total, 0)
         values = [value << 8 for value in total]
         whole = max(1, values[-3] + (middles << 8))
         kept = min(whole, max(1, values[-2] + (middles << 8)))
@@ -2187,11 +2197,11 @@ class Descent:
             "theta": theta,
             "move": [new - old for new, old in zip(theta, fit["theta"], strict=True)],
         }
-        return (
-            (self.base["hash"], None, fit) if fit["steps"] < planned else self.finished(fit, total[-1], whole)
-        )
+        if fit["steps"] < planned:
+            return self.base["hash"], None, fit
+        return self.finished(fit, total[-1], whole, excess)
 
-    def finished(self, fit, events, whole):
+    def finished(self, fit, events, whole, excess):
         averaged, cases = (fit["steps"] + 1) // 2, min(LARGEST, sum(fit["cases"]))
         theta = [value // averaged for value in fit["later"]]
         groups, slope = [column["group"] for column in self.basis["columns"]], fit.get("slope", [])
@@ -2207,6 +2217,9 @@ class Descent:
             "information": max(1, fit["counted"] // averaged),
         }
         told |= {"limit": fit["limit"]} if fit.get("limit", 0) > self.basis["limit"] else {}
+        if excess**2 > 4 * whole * fit["design_effect"]:
+            below = max(whole, 2 * whole + (excess if theta[-1] < 0 else -excess))
+            told["offset"] = within(2 * excess * ONE // below, 6 * ONE)
         fit = {key: value for key, value in fit.items() if key not in ("slope", "unexplained", "axes")}
         model = model_hash(self.config, len(fit["members"]), theta, self.base["precision"])
         return model, told, fit | {"stage": "done", "theta": [], "move": [], "later": []}

@@ -12,7 +12,7 @@ from functools import cached_property, lru_cache
 import numpy as np
 
 from ledgerfed.consensus.aggregation.bounded_step import RADIUS
-from ledgerfed.consensus.newton.descent import HALF_WEIGHT, MOST_CURVATURE, START, standing
+from ledgerfed.consensus.newton.descent import HALF_WEIGHT, MOST_CURVATURE, START, excess_block, standing
 from ledgerfed.consensus.newton.gradient_steps import WEIGHT_BITS, Allowance, ridge_of
 from ledgerfed.consensus.newton.sums import plan_of
 from ledgerfed.consensus.newton.totals import BLOCK, refined, totals_are_due
@@ -175,8 +175,9 @@ class AdaptivePoisoner:
         pull = self._pull(basis, descent, theta, np.array(own.values[: gradient.size], np.float64))
         rest = own.values[gradient.size :]
         if self.claims != "true":
+            excess = (block.radius for block in excess_block(start.before, own.cases))
             claimed = whole.radius if self.claims == "most" else -whole.radius
-            rest = (residuals.radius, whole.radius + claimed, claimed, claimed, rest[-1])
+            rest = (residuals.radius, whole.radius + claimed, claimed, claimed, rest[4], *excess)
         return replace(own, values=(*(unit(pull) * (gradient.radius - 1)).astype(int).tolist(), *rest))
 
     def _declared(self, own: Summand) -> Summand:

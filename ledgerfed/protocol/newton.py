@@ -163,8 +163,8 @@ class Fit(Record):
     A model without a precision has its `information` about the common intercept instead, Q16. `limit` is
     the widest at which its members have cut their columns, if that is not the basis's.
 
-    Open rounds under rules 9 say which pairs of modalities are `apart`, and may have an `offset` to the
-    global model's intercept, Q16 (`consensus.newton.calibration`).
+    Open rounds under rules 9 say which pairs of modalities are `apart`. They and descents may have an
+    `offset` to the global model's intercept, Q16 (`consensus.newton.calibration`).
     """
 
     ridge: tuple[_Ridge, ...]

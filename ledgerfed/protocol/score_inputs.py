@@ -21,7 +21,8 @@ class ScoreInputs:
     `updates`, their `earned` weights (Q16) and whether their authors' reputations have risen since genesis
     (`trusted`) are in the order of `authors`. `ridge` and `design_effect` are their median votes, Q16.
     From rules 7 on, there are also the `full` weights, and the `caps` on the cases in the earned ones
-    (`consensus.newton.sizes`). From rules 9 on, some authors may be `tiny`.
+    (`consensus.newton.sizes`). From rules 9 on, some authors may be `tiny`, or `bridging`
+    (`consensus.newton.calibration`).
     """
 
     basis: RiskBasis
@@ -36,3 +37,4 @@ class ScoreInputs:
     full: tuple[int, ...] = ()
     caps: tuple[int, ...] = ()
     tiny: tuple[bool, ...] = ()
+    bridging: tuple[bool, ...] = ()

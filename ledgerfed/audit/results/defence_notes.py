@@ -105,6 +105,13 @@ def _unfinished(found: Defences) -> Iterator[str]:
 def _own_intercepts(found: Defences, name: Name) -> Iterator[str]:
     if found.fit.offset is None:
         return
+    if found.is_hidden:
+        yield (
+            f"the members' event rates differ, so the global model's log odds are moved by "
+            f"{found.fit.offset / ONE:+.2f} to fit all of them. The sum does not show whose rate is unusual, "
+            "or whether it is true; a member's personal model has its own"
+        )
+        return
     own = (v.index for v in found.manifest.verdicts if v.weight and OWN_INTERCEPT in dict(v.measures))
     each = (f"{name(node)} ({_rate([found.members[node]])} events)" for node in own)
     yield (

@@ -7,7 +7,8 @@ discloses nothing about the validator's own, and honest validators agree. Rules:
    they do not (the spectral filter of Diakonikolas et al., ICML 2017, at the edge of Marchenko and Pastur);
 3. a step **contradicts** the others, and scores -1, if their model has a calibration slope below zero on it,
    further from the median than chance and the members' usual disagreement explain: flipped labels do that;
-4. among MANY members, a calibration slope or intercept that is only unusual costs weight.
+4. among MANY members, a calibration slope or intercept that is only unusual costs weight; from rules 9 on,
+   not that of the only member with some two modalities.
 
 All that is judged at the members' usual weights, under which nobody counts more than twice the median number
 of cases (`consensus.newton.sizes`). From rules 7 on, large and unlike sites keep more:
@@ -64,18 +65,19 @@ CUTS: Final = 64
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Sizes:
-    """The members' `full` weights [m], the `caps` [m] in their usual ones, and who is `tiny`."""
+    """The members' `full` weights [m], the `caps` [m] in their usual ones; who is `tiny` or `bridging`."""
 
     full: Floats
     caps: Floats
     tiny: Flags | bool = False
+    bridging: Flags | bool = False
 
 
 def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tuple[int, ...]:
     """Return the score of every registry position, Q16; `steps` stand in for those of the updates."""
     scores, basis = [*given.unscored], given.basis
     if given.authors:
-        tiny = np.array(given.tiny or False)
+        kinds = np.array(given.tiny or False), np.array(given.bridging or False)
         found = shares(
             steps or [Step.of(update) for update in given.updates],
             np.array(given.earned) / ONE,
@@ -84,7 +86,7 @@ def step_scores(given: ScoreInputs, steps: Sequence[Step] | None = None) -> tupl
             penalty_matrix(basis, np.array(given.ridge) / ONE),
             given.design_effect / ONE,
             np.array(given.trusted) & (not basis.is_penalised),
-            Sizes(np.array(given.full) / ONE, np.array(given.caps) / ONE, tiny) if given.full else None,
+            Sizes(np.array(given.full) / ONE, np.array(given.caps) / ONE, *kinds) if given.full else None,
         )
         for index, share in zip(given.authors, found, strict=True):
             scores[index] = round(ONE * share)
@@ -195,7 +197,7 @@ def _calibrated(
         np.abs(_beside_median(slope, caps * slope_weight, used > 0, design_effect)),
         np.abs(_beside_median(level, caps * level_weight, used > 0, design_effect)) * lenience,
     )
-    return refused, (UNUSUAL / np.maximum(off, UNUSUAL)) ** 3
+    return refused, np.where(sizes.bridging if sizes else False, 1, UNUSUAL / np.maximum(off, UNUSUAL)) ** 3
 
 
 def _calibrations(steps: Sequence[Step], weights: Floats, penalty: Floats, intervals: int) -> Floats:

@@ -14,6 +14,8 @@ Rules:
   model stays, and a round has no `fit`;
 - from rules 8 on, it has converged if the mean penalised gradient of those steps is within half a sampling
   error of zero, in the mean square. Before, every fit says so;
+- from rules 9 on, the last sum also has the observed less the expected events under that mean. The bounds of
+  a step cut the pull of a member with another event rate, so these give the global model an `offset`;
 - the sum after that begins the next fit, and so does one under another configuration. Members decide whether
   they take part (`risk.model.fit_patients`).
 
@@ -29,7 +31,9 @@ from typing import Final
 
 from ledgerfed.consensus.aggregation.cholesky import clamped, exact
 from ledgerfed.consensus.newton import agreement
+from ledgerfed.consensus.newton.calibration import offset_after
 from ledgerfed.consensus.newton.gradient_steps import (
+    BITS,
     MOST_CASES,
     Allowance,
     Gradients,
@@ -76,6 +80,12 @@ def is_last_step(before: BatchStart) -> bool:
     return standing(before).steps + 1 == before.privacy.steps
 
 
+def excess_block(before: BatchStart, cases: int) -> tuple[Block, ...]:
+    """Return the bound of a member's observed less expected events, if the next sum has them."""
+    is_due = is_last_step(before) and rules_of(before.config).fits_unlike_members
+    return (Block(1, min(cases, standing(before).usual) << BITS - 1),) if is_due else ()
+
+
 def asks_about_columns(before: BatchStart) -> bool:
     """Return whether the next sum has the votes on limit and correlation."""
     descent = standing(before)
@@ -98,7 +108,7 @@ def _blocks(before: BatchStart) -> tuple[Block, ...]:
         return _direction_blocks(_basis(before))
     if descent.stage is Stage.SKETCH:
         return (sketch_block(_basis(before), descent),)
-    return Allowance.of(descent, descent.usual).blocks(_basis(before))
+    return Allowance.of(descent, descent.usual).blocks(_basis(before)) + excess_block(before, descent.usual)
 
 
 def _ranges_of_votes(before: BatchStart) -> dict[str, tuple[int, int]]:
@@ -120,7 +130,8 @@ def _own_blocks(before: BatchStart, index: int, votes: tuple[int, ...]) -> tuple
         require_range(name, vote, *ends)
     if descent.stage in (Stage.DIRECTIONS, Stage.SKETCH):
         return _blocks(before)
-    return Allowance.of(descent, descent.cases_of(index)).blocks(_basis(before))
+    cases = descent.cases_of(index)
+    return Allowance.of(descent, cases).blocks(_basis(before)) + excess_block(before, cases)
 
 
 def _refusal(before: BatchStart, index: int, cases: int) -> Reason | None:
@@ -258,7 +269,10 @@ def _verdicts(levels: Mapping[int, int], rejected: tuple[int, ...]) -> tuple[Ver
 
 def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> BatchResult:
     basis, planned = _basis(before), before.privacy.steps or 1
-    found = Gradients.of(basis, opened.total, [Allowance.of(descent, cases) for cases in opened.cases])
+    total, excess = opened.total, 0
+    if excess_block(before, descent.usual):
+        total, excess = total[:-1], total[-1] * ONE >> BITS
+    found = Gradients.of(basis, total, [Allowance.of(descent, cases) for cases in opened.cases])
     move, pull = next_move(basis, descent, found, opened.members, before.base.theta.scale)
     theta, is_averaged = exact(descent.theta) + move, descent.steps >= planned // 2
     after = replace(
@@ -276,10 +290,10 @@ def _stepped(before: BatchStart, descent: Descent, opened: OpenedTotal) -> Batch
     if is_averaged and rules_of(before.config).fits_unlike_columns:
         slope = pull + exact(descent.slope or 0)
         after = replace(after, slope=tuple(clamped(slope, MAX_NUMBER).tolist()))
-    return _unfinished(before, after) if after.steps < planned else _finished(before, after, found)
+    return _unfinished(before, after) if after.steps < planned else _finished(before, after, found, excess)
 
 
-def _finished(before: BatchStart, descent: Descent, last: Gradients) -> BatchResult:
+def _finished(before: BatchStart, descent: Descent, last: Gradients, excess: int) -> BatchResult:
     basis, base, averaged = _basis(before), before.base, descent.steps - descent.steps // 2
     theta = FixedVector(tuple(value // averaged for value in descent.later), base.theta.scale)
     cases = min(MAX_NUMBER, sum(descent.cases))
@@ -295,6 +309,7 @@ def _finished(before: BatchStart, descent: Descent, last: Gradients) -> BatchRes
         design_effect=descent.design_effect,
         information=max(1, descent.counted // averaged),
         limit=descent.limit if descent.limit > basis.limit else None,
+        offset=offset_after(excess, last.whole, descent.design_effect, is_rare=theta.values[-1] < 0),
     )
     done = replace(descent, stage=Stage.DONE, theta=(), move=(), later=(), slope=(), unexplained=(), axes=())
     model = replace(base, contributors=len(descent.members), theta=theta)

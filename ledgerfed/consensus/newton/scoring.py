@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from ledgerfed.consensus.newton.calibration import bridging
 from ledgerfed.consensus.newton.decision import votes
 from ledgerfed.consensus.newton.gates import step_of
 from ledgerfed.consensus.newton.sizes import is_tiny, sizes
@@ -25,6 +26,7 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
     found = sizes(given, survivors).values()
     first_reputation = config.genesis_reputation.trainer.value
     ridge, design_effect = votes(given, survivors)
+    summaries = [step_of(c)[1] for c in survivors]
     large = found if given.rules.counts_large_sites else ()
     return ScoreInputs(
         basis,
@@ -39,4 +41,5 @@ def score_inputs(given: RoundInput, candidates: Sequence[Candidate]) -> ScoreInp
         full=tuple(size.full for size in large),
         caps=tuple(size.cap for size in large),
         tiny=tuple(is_tiny(step_of(c)[0].update.n_samples, config.gates.stated_cases) for c in survivors),
+        bridging=bridging(summaries, len(basis.encodings)) if given.rules.fits_unlike_members else (),
     )

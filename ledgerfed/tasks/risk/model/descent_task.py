@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from ledgerfed.consensus.newton import agreement
-from ledgerfed.consensus.newton.descent import asks_about_columns, is_last_step, standing
+from ledgerfed.consensus.newton.descent import asks_about_columns, excess_block, is_last_step, standing
 from ledgerfed.consensus.newton.gradient_steps import Allowance
 from ledgerfed.consensus.newton.totals import refined, totals_are_due
 from ledgerfed.consensus.newton.whitening import Whitening
@@ -33,7 +33,13 @@ from ledgerfed.protocol.descent import Descent, Stage
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.fit_patients import DOUBTS, MOST_ANSWERS, MOST_FITS, FitPatients
-from ledgerfed.tasks.risk.model.gradients import direction_of, events_of, gradient_of, sketch_numbers
+from ledgerfed.tasks.risk.model.gradients import (
+    direction_of,
+    events_of,
+    excess_of,
+    gradient_of,
+    sketch_numbers,
+)
 from ledgerfed.tasks.risk.model.imputation import completed_alone
 from ledgerfed.tasks.risk.model.own_limit import widened
 from ledgerfed.tasks.risk.model.sketch import is_correlated
@@ -103,19 +109,20 @@ class DescentSums:
             return Summand(tuple(sketch_numbers(used, basis, descent, cases, seed)), cases, patients.spends())
         allowed = Allowance.of(descent, cases)
         theta = np.ldexp(np.array(descent.theta, np.float64), -before.base.theta.scale)
+        share = allowed.cases / cases
         values = gradient_of(
-            used,
-            rows,
-            basis,
-            theta=theta,
-            share=allowed.cases / cases,
-            allowed=allowed,
-            seed=seed,
-            whitening=whitening,
+            used, rows, basis, theta=theta, share=share, allowed=allowed, seed=seed, whitening=whitening
         )
         events = events_of(used, seed if descent.number > 1 else None) if is_last_step(before) else 0
         level = (level_of(descent, start.tested),) if descent.stage is Stage.TEST and start.tested else ()
-        return Summand((*values, events), cases, patients.spends(), level)
+        averaged = descent.steps - (before.privacy.steps or 1) // 2
+        if averaged > 0:  # the model will be this mean, with one more step in it
+            theta = np.ldexp(np.array(descent.later, np.float64), -before.base.theta.scale) / averaged
+        excess = (
+            excess_of(used, rows, basis, theta=theta, share=share, radius=block.radius, seed=seed)
+            for block in excess_block(before, cases)
+        )
+        return Summand((*values, events, *excess), cases, patients.spends(), level)
 
     def everything(self) -> tuple[Span, ...]:
         """Return what a journal in doubt notes: that it is, and each of the member's patients or machines."""

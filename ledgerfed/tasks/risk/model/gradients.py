@@ -129,6 +129,16 @@ def events_of(cohort: Cohort, seed: bytes | None = None) -> int:
     return min(cohort.events + round(float(noise)), MOST_EVENTS)
 
 
+def excess_of(
+    cohort: Cohort, rows: RiskRows, basis: RiskBasis, *, theta: Floats, share: float, radius: int, seed: bytes
+) -> int:
+    """Return a member's observed less expected events at `theta`, as it sends them."""
+    rows = _completed(cohort, rows, basis)
+    residual, information = (share * float(part.sum()) for part in rows.residuals(rows.log_odds(theta)))
+    noise = NOISE * np.sqrt(share * information) * _normal(b"excess" + seed, 1)
+    return _within(np.ldexp(residual + noise, BITS), radius)[0]
+
+
 def _completed(cohort: Cohort, rows: RiskRows, basis: RiskBasis) -> RiskRows:
     return replace(rows, X=completed_alone(Design(rows.X, cohort.design.present), basis))
 

@@ -5,6 +5,8 @@ parts of the log odds should count fully if they share none, and by half if they
 can tell which, so they count by DISCOUNT, the middle. Where updates are hidden, nobody knows which modalities
 the others have: the case then gets only a doubt.
 
+Nor is one of the two filled in from the other: the members that lack it were fitted with it at its centre.
+
 Internal: it may change in any release.
 """
 
@@ -44,10 +46,11 @@ class Overlap:
         return cls(unseen=tuple(pair for pair in pairs if not present[:, pair].all(1).any()))
 
     def factors(self, basis: RiskBasis, design: Design) -> Floats:
-        """Return by how much each column counts in each case, [n, p]."""
+        """Return by how much each column counts in each case, [n, p]; also one that is filled in."""
         found = np.ones(design.present.shape)
-        for pair in self.apart:
-            found[np.flatnonzero(design.present[:, pair].all(1))[:, None], pair] = DISCOUNT
+        for one, other in (turned for pair in self.apart for turned in (pair, pair[::-1])):
+            beside = design.present[:, other]
+            found[beside, one] = DISCOUNT * design.present[beside, one]
         return found[:, modality_of_columns(basis)]
 
     def doubts(self, basis: RiskBasis, design: Design, others: Sequence[str]) -> list[str]:

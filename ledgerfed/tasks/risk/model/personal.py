@@ -21,6 +21,7 @@ from ledgerfed.tasks.risk.model.likelihood import INTERCEPT_RIDGE, RiskRows, ris
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.measuring import Measured
 from ledgerfed.tasks.risk.model.newton import SITE_VARIANCE
+from ledgerfed.tasks.risk.model.overlap import Overlap
 from ledgerfed.tasks.risk.model.own_information import as_member_sees, assumed_fit
 from ledgerfed.tasks.risk.model.shared_model import SharedModel, in_floats
 from ledgerfed.tasks.risk.model.validation import held_out
@@ -40,6 +41,7 @@ FEWEST_UNITS: Final = 10
 """Under earlier rules those odds are exp(-EARLIER_EVENTS / n), and zero below FEWEST_UNITS."""
 DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
+_NO_OVERLAP: Final = Overlap()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -60,9 +62,11 @@ def blend(
     local: LocalFit,
     weight: float,
     design_effect: float,
+    overlap: Overlap = _NO_OVERLAP,
 ) -> Blend:
     """Return how a member, which had this `weight` in the global model, combines it with its own."""
-    rows = cohort.rows(basis, completed(cohort.design, basis, shared.cross_products))
+    X = completed(cohort.design, basis, shared.cross_products)
+    rows = cohort.rows(basis, X * overlap.factors(basis, cohort.design) if overlap.apart else X)
     federated = held_out(cohort, rows, basis, shared, weight)
     offset, variance = own_offset(cohort, rows, federated, design_effect, always=basis.site_intercepts)
 
@@ -114,7 +118,9 @@ def own_comparison(
     local = own_model(cohort, basis)
     fit = fit or assumed_fit(basis, model, cohort, weight)
     shared = in_floats(model) if fit is None else as_member_sees(basis, model, fit, cohort)
-    federated = blend(cohort, basis, shared, local, weight, 1.0).held_out
+    federated = blend(
+        cohort, basis, shared, local, weight, 1.0, Overlap.of(fit) if fit else _NO_OVERLAP
+    ).held_out
     risks = {"local": risk_of(local.held_out), "federated": risk_of(federated)}
     return pd.DataFrame(Measured.of(cohort, weighted=bool(basis.horizon)).compared(risks, "local"))
 

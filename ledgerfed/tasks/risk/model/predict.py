@@ -121,7 +121,8 @@ class Predictor:
         shared = as_member_sees(basis, model, fit, own)
         local = local or own_model(own, basis)
         rows = own.rows(basis, local.columns(own.design))
-        mixed = blend(own, basis, shared, local, weight, effect)
+        overlap = Overlap.of(fit, [own])
+        mixed = blend(own, basis, shared, local, weight, effect, overlap)
         share = mixed.share
         theta, covariance = shared.theta.copy(), (1 - share**2) * effect * shared.covariance
         theta[-1] += mixed.offset
@@ -139,7 +140,7 @@ class Predictor:
             confirmed=own.confirmed,
             local=local,
             own_covariance=share**2 * effect * inverse,
-            overlap=Overlap.of(fit, [own]),
+            overlap=overlap,
         )
 
     @property
@@ -190,7 +191,7 @@ class Predictor:
         terms, baseline = self._terms(design)
         of_time = intercept_terms(basis, since_entry, cases)
         log_odds = self._log_odds(terms, baseline, of_time)
-        X = completed(design, basis, self.shared.cross_products)
+        X = completed(design, basis, self.shared.cross_products) * (self.overlap.factors(basis, design) > 0)
         if of_time is None:
             X = np.c_[X, np.full((cases, basis.intervals - 1), 1 / basis.intervals), np.ones(cases)]
         else:  # an interval counts by its hazard, since one without events has very uncertain log odds
@@ -242,14 +243,12 @@ class Predictor:
         """
         features, theta = len(self.basis.columns), self.shared_part + self.own_part
         own = design.X if self.local is None else self.local.columns(design)
-        counted = design.X * self.overlap.factors(self.basis, design)
-        terms = counted * self.shared_part[:features] + own * self.own_part[:features]
+        counted = self.overlap.factors(self.basis, design) * self.shared_part[:features]
+        terms = design.X * counted + own * self.own_part[:features]
         baseline = np.full(len(design.X), theta[-1])
         for pattern in patterns(design, self.basis, self.shared.cross_products):
-            filled, known = (
-                self.shared_part[:features][pattern.missing],
-                np.ix_(pattern.cases, ~pattern.missing),
-            )
+            filled = counted[pattern.cases.argmax(), pattern.missing]
+            known = np.ix_(pattern.cases, ~pattern.missing)
             terms[known] += design.X[known] * (pattern.slopes @ filled)
             baseline[pattern.cases] += pattern.intercepts @ filled
         return terms, baseline

@@ -29,6 +29,7 @@ from ledgerfed.tasks.risk.model.imputation import Donor, absent_from, completed,
 from ledgerfed.tasks.risk.model.local import LocalFit, own_model
 from ledgerfed.tasks.risk.model.masking import masked
 from ledgerfed.tasks.risk.model.newton import calibration_of, newton_step, square_root
+from ledgerfed.tasks.risk.model.overlap import Overlap
 from ledgerfed.tasks.risk.model.own_limit import widened
 from ledgerfed.tasks.risk.model.personal import blend
 from ledgerfed.tasks.risk.model.ridge import choose_ridge, first_ridge
@@ -71,7 +72,9 @@ class RiskTask:
         effect, checked, calibration = ONE, None, None
         if start.base.contributors:
             effect = design_effect(cohort, rows, shared)
-            mixed = blend(cohort, basis, shared, self.local, weight_in(start.last, start.index), effect / ONE)
+            weight, fit = weight_in(start.last, start.index), start.last and start.last.fit
+            overlap = Overlap.of(fit) if fit else Overlap()
+            mixed = blend(cohort, basis, shared, self.local, weight, effect / ONE, overlap)
             checked = validation(cohort, basis, mixed.held_out, self.local)
             if rules.fits_unlike_members:
                 calibration = calibration_of(rows, basis, shared.theta, cohort.units)

@@ -11,7 +11,7 @@ from support.histories.risk_walk import risk_basis
 from support.histories.second_verifier import second_verifier, verify_bundle
 
 import ledgerfed as lf
-from ledgerfed.consensus.newton.calibration import offset_of
+from ledgerfed.consensus.newton.calibration import bridging, offset_of
 from ledgerfed.data.metrics import auroc, log_loss
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.newton import OFFSETS, Calibration, Summary
@@ -116,6 +116,19 @@ def test_the_mean_risk_fits_all_members_and_one_with_its_own_intercept_is_named(
     fed = trained((outcomes, tables))
     assert fed.predict(outcomes[["unique_id"]]).risk.mean() == pytest.approx(outcomes.y.mean(), abs=0.03)
     assert any("site intercept" in note and "'m00'" in note for note in fed.notes)
+
+
+def test_the_mean_risk_fits_all_members_under_secure_aggregation_too():
+    outcomes, tables = patients("aaaa", shifts=[3, 0, 0, 0])
+    fed = trained((outcomes, tables), privacy="secure-sum")
+    assert fed.predict(outcomes[["unique_id"]]).risk.mean() == pytest.approx(outcomes.y.mean(), abs=0.03)
+    assert any("event rates differ" in note for note in fed.notes)
+
+
+def test_only_the_one_member_with_two_modalities_together_bridges_them():
+    complete, labs, signals = (Summary(5, 5, absent=absent) for absent in ((), (2,), (1,)))
+    assert bridging([complete, labs, labs, signals], 3) == (True, False, False, False)
+    assert bridging([complete, complete, labs, signals], 3) == (False,) * 4
 
 
 def test_only_a_named_member_causes_an_offset_and_only_at_its_usual_weight():
