@@ -140,7 +140,6 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         earlier = inherited_files(book.home, name)
         files = replace(earlier, modalities={**earlier.modalities, **files.modalities})
     names_more = table or files != before or given["family"] or given["other_size"] or given["expose"]
-    names_more = names_more or given["rules"] is not None
     has_named_task = (record.folder / JOINED).exists()
     return Contribution(
         source=files.source,
@@ -151,7 +150,7 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
         task=given["task"] or (record.proposal.task if has_named_task else None),
         least=given["least"],
         expose=listed_names(given["expose"]),
-        keeps_rows=given["least"] is not None and not names_more,
+        keeps_rows=given["least"] is not None and not names_more and given["rules"] is None,
         rules=given["rules"],
     )
 

@@ -18,17 +18,10 @@ pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
 SEED = 10
 KNOWN_MISSES = {
-    "disjoint/hospitals, open: mean risk": -0.2410,
     "disjoint/hospitals, secure: mean risk": -0.1210,
-    "disjoint/services, open: mean risk": -0.1717,
     "one-complete/complete, secure: mean risk": -0.3076,
-    "three-kinds/complete, open: cases that count": 0.1493,
     "three-kinds/complete, secure: log loss": -0.1599,
     "three-kinds/complete, secure: mean risk": -0.5223,
-    "event-rates/centres, secure: mean risk": -0.2125,
-    "event-rates/wards, secure: mean risk": -0.2125,
-    "referrals, secure: log loss": -0.0511,
-    "referrals, secure: mean risk": -0.2174,
 }
 """Those of the generated data here; a test fails if one grows, or holds."""
 GOOD = {"auroc": 0.8, "personal": 0.8, "log_loss": 0.3, "r2": 0.2, "slope": 1, "ratio": 1, "counted": 1}
