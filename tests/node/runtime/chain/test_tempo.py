@@ -19,7 +19,7 @@ def at(block):
 
 
 def sealed(block):
-    return Sealed(at=at(block), round=1, root=HASH, n=4, relayer=bytes(20), transcript=HASH)
+    return Sealed(at=at(block), round=1, root=HASH, n=4, relayer=b"\1" * 20, transcript=HASH)
 
 
 def aborted(block):
