@@ -44,7 +44,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies bench-traffic test-locks lowest-imports
+.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
 .PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
 .PHONY: docs bench-flower bench-reputation bench-tunnel system-programs
 
@@ -177,6 +177,10 @@ bench-studies: $(VENV)/installed-test
 # ARGS="4 8 16 --before COMMIT": the sizes of the consortium, and the nodes to compare with.
 bench-traffic: $(VENV)/installed-test
 	@PYTHONPATH=tests:. $(BIN)/python benchmarks/nodes/traffic.py $(ARGS)
+
+# ARGS="100", or "8 --before COMMIT --idle 60", or "4 --late 30".
+bench-crowd: $(VENV)/installed-test
+	@$(BIN)/python benchmarks/nodes/crowd.py $(or $(ARGS),25)
 
 # statsforecast takes about an hour; ARGS="--rival-series 200" gives it a sample.
 bench-series: $(VENV)/installed-test

@@ -2,8 +2,10 @@
 
 Rules:
 - a line is a block as `eth_getBlockByNumber` tells it, and its bytes under `raw`. It is encoded once for all;
+- a block with transactions also has its `logs`, and those transactions whole under `sent`;
 - blocks are nearly alike, so a reader that accepts gzip gets them in a tenth of the bytes;
-- an empty line comes after BEAT_SECONDS without a block, so a reader can tell a quiet chain from a lost one;
+- an empty line comes after BEAT_SECONDS without a block, so a reader can tell a quiet chain from a lost one.
+  `?beat=SECONDS` asks for a longer time, up to LONGEST_BEAT;
 - of many blocks that come at once, only the newest MOST_AT_ONCE are told;
 - the stream of a reader that falls MOST_WAITING messages behind ends.
 
@@ -23,11 +25,12 @@ from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
 from chain_devnet.chain import Chain
+from chain_devnet.errors import LimitExceededError
 from chain_devnet.rpc import views
-from chain_devnet.rpc.ledger import eth_get_block_by_number
+from chain_devnet.rpc.ledger import eth_get_block_by_number, eth_get_logs
 
-BEAT_SECONDS = 0.75
-MOST_AT_ONCE = 16
+BEAT_SECONDS, LONGEST_BEAT = 0.75, 60
+MOST_AT_ONCE = 192
 MOST_WAITING = 64
 MOST_READERS = 1024
 _LINES = "application/x-ndjson"
@@ -47,18 +50,20 @@ class BlockStream:
         """Answer with the stream (a Starlette endpoint)."""
         if len(self._readers) >= MOST_READERS:
             return Response(status_code=503)
+        asked = request.query_params.get("beat", "")[:3]
+        beat = min(max(BEAT_SECONDS, int(asked)), LONGEST_BEAT) if asked.isdecimal() else BEAT_SECONDS
         if "gzip" not in request.headers.get("accept-encoding", ""):
-            return StreamingResponse(self._lines(), media_type=_LINES)
-        return StreamingResponse(self._packed(), media_type=_LINES, headers={"Content-Encoding": "gzip"})
+            return StreamingResponse(self._lines(beat), media_type=_LINES)
+        return StreamingResponse(self._packed(beat), media_type=_LINES, headers={"Content-Encoding": "gzip"})
 
-    async def _packed(self) -> AsyncIterator[bytes]:
+    async def _packed(self, beat: float) -> AsyncIterator[bytes]:
         packer = zlib.compressobj(wbits=16 + 13, memLevel=4)
-        async with aclosing(self._lines()) as told:
+        async with aclosing(self._lines(beat)) as told:
             async for lines in told:
                 yield packer.compress(lines) + packer.flush(zlib.Z_SYNC_FLUSH)
         yield packer.flush()
 
-    async def _lines(self) -> AsyncGenerator[bytes, None]:
+    async def _lines(self, beat: float) -> AsyncGenerator[bytes, None]:
         reader = _Reader()
         try:
             lines = await run_in_threadpool(self._join, reader, asyncio.get_running_loop())
@@ -66,7 +71,7 @@ class BlockStream:
                 yield lines
                 lines = b"\n"
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(BEAT_SECONDS):
+                    async with asyncio.timeout(beat):
                         lines = await reader.get()
         finally:
             self._readers.pop(reader, None)
@@ -100,9 +105,13 @@ class BlockStream:
                 reader.put_nowait(None)
 
     def _encoded(self, numbers: Iterable[int]) -> bytes:
+        return b"".join(json.dumps(self._block(n), separators=(",", ":")).encode() + b"\n" for n in numbers)
+
+    def _block(self, number: int) -> views.Json:
         chain = self._chain
-        blocks = (
-            {**(eth_get_block_by_number(chain, [hex(n)]) or {}), "raw": views.hex_data(chain.raw_block(n))}
-            for n in numbers
-        )
-        return b"".join(json.dumps(block, separators=(",", ":")).encode() + b"\n" for block in blocks)
+        block = eth_get_block_by_number(chain, [hex(number)]) or {}
+        if block.get("transactions"):
+            with suppress(LimitExceededError):  # a reader then asks for the logs, and is told why
+                block["logs"] = eth_get_logs(chain, [{"blockHash": block["hash"]}])
+            block["sent"] = (eth_get_block_by_number(chain, [hex(number), True]) or {})["transactions"]
+        return block | {"raw": views.hex_data(chain.raw_block(number))}

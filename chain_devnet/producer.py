@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from threading import Event, Thread
 
@@ -32,20 +34,41 @@ def checked_block_time(seconds: float | None) -> float | None:
     return seconds
 
 
+@dataclass(frozen=True, slots=True)
+class Tempo:
+    """Blocks take `slowdown` times as long as usual, and empty ones come `at_once` so many at a time.
+
+    A chain that rests makes no block, or one every `idle_seconds`.
+    """
+
+    slowdown: float = 1.0
+    at_once: int = 1
+    idle_seconds: float | None = None
+
+
 class IntervalProducer:
     """A thread that mines one block every `seconds`; transactions wait for it.
 
     With `idle_seconds`, blocks come that far apart once `idle_blocks` in a row were empty (IDLE_BLOCKS by
     default). The next transaction, or `stay_awake`, ends the pause at once, and blocks come at their usual
     pace again.
+
+    A `tempo` is asked before each wait, in place of `idle_seconds`. Whatever it says, a transaction gets its
+    block at once, unless the last block is younger than `seconds`: so no window passes in less time.
     """
 
     def __init__(
-        self, chain: Chain, seconds: float, idle_seconds: float | None = None, idle_blocks: int | None = None
+        self,
+        chain: Chain,
+        seconds: float,
+        idle_seconds: float | None = None,
+        idle_blocks: int | None = None,
+        tempo: Callable[[Chain], Tempo] | None = None,
     ) -> None:
         self._chain = chain
         self._seconds = seconds
-        self._rest = 0.0 if idle_seconds is None else max(0.0, idle_seconds - seconds)
+        usual = Tempo(idle_seconds=max(seconds, idle_seconds or seconds))
+        self._tempo = tempo or (lambda _: usual)
         self._idle_blocks = IDLE_BLOCKS if idle_blocks is None else idle_blocks
         self._awake_until = chain.head.header.number + self._idle_blocks
         self._stopped = Event()
@@ -69,22 +92,44 @@ class IntervalProducer:
     def stay_awake(self, blocks: int) -> None:
         """Make at least the next so many blocks at the usual pace: somebody counts them."""
         with self._chain.lock:
+            rests = self._rests()
             self._awake_until = max(self._awake_until, self._chain.head.header.number + blocks)
+        if rests:
+            self._woken.set()
+
+    def reconsider(self) -> None:
+        """Ask for the tempo again, since it may have changed."""
         self._woken.set()
 
+    def _rests(self) -> bool:
+        return self._chain.head.header.number >= self._awake_until
+
     def _run(self) -> None:
-        while not self._stopped.wait(self._seconds):
-            if self._rest and self._chain.head.header.number >= self._awake_until:
-                self._woken.wait(self._rest)
-                if self._stopped.is_set():
-                    return
-            self._woken.clear()  # what has woken it waits, and goes into this block
-            try:
-                self._chain.mine()
-            except LedgerFedError as error:
-                _log.error("no block was mined: %s; trying again in %s s", error, self._seconds)
-            if self._chain.head.header.gas_used:
-                self.stay_awake(self._idle_blocks)
+        last, was_resting = time.monotonic(), False
+        while not self._stopped.wait(max(0.0, last + self._seconds - time.monotonic())):
+            self._woken.clear()
+            tempo, count = self._tempo(self._chain), 1
+            if not self._chain.pool_content().pending:
+                if self._rests():
+                    pause = tempo.idle_seconds
+                else:
+                    count = 1 if was_resting else tempo.at_once
+                    pause = count * tempo.slowdown * self._seconds
+                was_resting = self._rests()
+                left = None if pause is None else max(0.0, last + pause - time.monotonic())
+                if self._stopped.is_set() or self._woken.wait(left):
+                    continue
+            self._mine(count)
+            last = time.monotonic()
+
+    def _mine(self, count: int) -> None:
+        try:
+            with self._chain.lock:
+                self._chain.mine(1 if self._chain.pool_content().pending else count)
+                if self._chain.head.header.gas_used:
+                    self.stay_awake(self._idle_blocks)
+        except LedgerFedError as error:
+            _log.error("no block was mined: %s; trying again in %s s", error, self._seconds)
 
     def _wake(self) -> None:
         if self._chain.pool_content().pending:

@@ -20,7 +20,7 @@ from chain_devnet.accounts import DevAccount, dev_accounts
 from chain_devnet.chain import Chain, Clock
 from chain_devnet.config import CHAIN_ID, GENESIS_TIME, ChainConfig
 from chain_devnet.opening import open_chain
-from chain_devnet.producer import IntervalProducer, Sealing, SealingProducer, checked_block_time
+from chain_devnet.producer import IntervalProducer, Sealing, SealingProducer, Tempo, checked_block_time
 from chain_devnet.pyevm import PyEvmBackend
 from chain_devnet.sealing import SealedChain
 from chain_devnet.web import MAX_BODY_BYTES, build_app
@@ -61,6 +61,7 @@ class DevnetServer:
         idle_blocks: int | None = None,
         tls: ssl.SSLContext | None = None,
         label: str = "",
+        tempo: Callable[[Chain], Tempo] | None = None,
     ) -> None:
         """Describe the devnet; nothing is opened yet.
 
@@ -83,6 +84,7 @@ class DevnetServer:
             free: let gas cost nothing from now on; a chain that begins so has no dev accounts.
             admits: says whether an address may send transactions; None lets all.
             idle_blocks: after how many empty blocks `idle_time` holds.
+            tempo: says how fast blocks come from moment to moment, in place of `idle_time`.
             tls: serve HTTPS with this context.
             label: the last part of the answer to `web3_clientVersion`.
 
@@ -95,7 +97,7 @@ class DevnetServer:
         self._host = host
         self._port = port
         self._block_time = checked_block_time(block_time)
-        self._idle_time = checked_block_time(idle_time)
+        self._idle_time, self._tempo = checked_block_time(idle_time), tempo
         if sealing is not None and block_time is not None:
             raise InvalidValueError("a chain with signers has a period of its own; leave the block time away")
         if sealing is not None and free:
@@ -177,12 +179,18 @@ class DevnetServer:
         if isinstance(producer, IntervalProducer):
             producer.stay_awake(blocks)
 
+    def reconsider_tempo(self) -> None:
+        """Have `tempo` asked again."""
+        producer = self._live().producer
+        if isinstance(producer, IntervalProducer):
+            producer.reconsider()
+
     def _producer(self, chain: Chain) -> IntervalProducer | SealingProducer | None:
         if isinstance(chain, SealedChain):
             return SealingProducer(chain, () if self._sealing is None else self._sealing.peers)
         if self._block_time is None:
             return None
-        return IntervalProducer(chain, self._block_time, self._idle_time, self._idle_blocks)
+        return IntervalProducer(chain, self._block_time, self._idle_time, self._idle_blocks, self._tempo)
 
     def stop(self) -> None:
         """Finish the requests in hand and release port and directory. Stopping twice is fine."""

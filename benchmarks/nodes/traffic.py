@@ -3,8 +3,7 @@
 Each site has 500 generated rows. The study is a Table 1 of nine columns and a logistic regression on them,
 with secure sums and default settings. Bytes are those of all connections to the founder's port, which also
 serves the chain; Linux's `ss` counts them. Everything is measured from the last approval until every site has
-the result. `--before COMMIT` runs the nodes of that commit too, each size just before today's. `--slower 6`
-stretches blocks, pauses and timeouts sixfold, for more nodes than a machine's processors keep up with.
+the result. `--before COMMIT` runs the nodes of that commit too, each size just before today's.
 """
 
 from __future__ import annotations
@@ -136,9 +135,7 @@ def main() -> None:
     parser.add_argument("members", type=int, nargs="+")
     parser.add_argument("--before", help="a commit or a checkout to compare with")
     parser.add_argument("--by-topic", action="store_true", help="also count each kind of message")
-    parser.add_argument("--slower", default="1", help="the factor by which the nodes' time is stretched")
     given = parser.parse_args()
-    os.environ["SLOWER"] = given.slower
     consortium.PROGRAM = (sys.executable, "-P", str(Path(__file__).with_name("traffic_counts.py")))
     sys.stdout.write(f"| {' | '.join(HEADINGS)} |\n{'|---' * len(HEADINGS)}|\n")
     with tempfile.TemporaryDirectory() as scratch:

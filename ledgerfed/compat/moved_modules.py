@@ -12,7 +12,7 @@ MOVED: Final = {
     "cli.backup_file": "node.runtime.storage.backup",
     "cli.founding": (
         "compat.python.runtime node.runtime.founder node.runtime.founding node.runtime.members.join_endpoint "
-        "node.runtime.chain.access node.runtime.chain.hosting"
+        "node.runtime.chain.access node.runtime.chain.hosting node.runtime.chain.tempo"
     ),
     "cli.guests": (
         "cli.members cli.invite node.runtime.members.admission node.runtime.members.inviting "
@@ -303,7 +303,7 @@ PREFIXES: Final = {
     "neural.risk_split": "tasks.transformer.model.risk_split",
     "neural.transformer": "tasks.transformer.model.transformer",
     "node": "node.rounds",
-    "node.looks": "node.rounds.poll_schedule",
+    "node.looks": "node.rounds.step_schedule",
     "observer": "store.indexer",
     "outbox": "protocol.outbox",
     "pins": "transport.pins",

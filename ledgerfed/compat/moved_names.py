@@ -129,8 +129,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "node.rounds.signing": "SilentError",
         "protocol.update": "Exchange",
     },
-    "node.rounds.poll_schedule": {
-        "node.rounds.poll_schedule": "LOOKS_A_BLOCK=POLLS_A_BLOCK Looks=PollSchedule"
+    "node.rounds.step_schedule": {
+        "node.rounds.step_schedule": "LOOKS_A_BLOCK=POLLS_A_BLOCK Looks=StepSchedule"
     },
     "node.rounds.round_trigger": {"node.rounds.round_trigger": "News=NewData"},
     "node.rounds.trainer": {
@@ -145,7 +145,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "node.runtime.health.standing": {"node.runtime.health.standing": "Standing=LedgerSummary"},
     "node.runtime.health.state_reporter": {
-        "node.runtime.health.state_reporter": "Condition=StateReporter LOOK_SECONDS=POLL_SECONDS"
+        "node.runtime.health.state_reporter": "Condition=StateReporter LOOK_SECONDS=SHORTEST_PAUSE"
     },
     "node.runtime.health.weak_points": {"node.runtime.health.weak_points": "Layout=Dependencies"},
     "node.runtime.members.admission": {"node.runtime.members.admission": "LOOK_SECONDS=POLL_SECONDS"},

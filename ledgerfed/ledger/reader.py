@@ -44,7 +44,7 @@ class LedgerReader:
         self.contract = contract
         self._rpc = rpc
         self._logs = Logs(rpc, federation.contract, LOG_RANGE)
-        self._empty: deque[bytes] = deque(maxlen=16)
+        self._empty: deque[bytes] = deque(maxlen=256)
         self._has_blooms = False
 
     @property

@@ -2,7 +2,8 @@
 
 Rules:
 - the head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come;
-- while a `BlockFeed` is live, the head is the last block that it has brought, and costs no call;
+- while a `BlockFeed` is live, the head is the last block that it has brought, and costs no call. Nor do
+  the logs and transactions that it has brought;
 - the blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow link
   would never catch up;
 - a block is told from memory only if a recent head descends from it, so a reorganisation shows soon;
@@ -19,16 +20,19 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from math import inf
 from typing import Any, Final
 
-from ledgerfed.ledger.block_feed import BlockFeed
+from ledgerfed.ledger.block_feed import BlockFeed, Polling
 from ledgerfed.ledger.rpc import JsonRpc, quantity
 
 FRESH_SECONDS, RECENT_SECONDS = 0.1, 2.0
 """The age of a head that is told as the head, and of one whose ancestors are told."""
 WAIT_SECONDS: Final = 2.0
 KEPT_BLOCKS: Final = 64
+KEPT_OF_A_STREAM: Final = 256
+"""A waived window comes at once, and its blocks cost no call."""
 _BY_NUMBER, _RECEIPT = "eth_getBlockByNumber", "eth_getTransactionReceipt"
 _RAW: Final = "debug_getRawBlock"
 _Block = dict[str, Any]
@@ -37,22 +41,35 @@ _Block = dict[str, Any]
 class SharedRpc(JsonRpc):
     """A `JsonRpc` that remembers the newest blocks; for any number of threads.
 
-    A chain that `may_feed`, as an embedded one, is asked for a `BlockFeed` when somebody watches.
+    A chain that `may_feed`, as an embedded one, pushes its blocks once somebody watches. With `polling`, any
+    other is polled for all who watch.
     """
 
-    kept_blocks = KEPT_BLOCKS
-
     def __init__(
-        self, url: str, clock: Callable[[], float] = time.monotonic, *, may_feed: bool = False
+        self,
+        url: str,
+        clock: Callable[[], float] = time.monotonic,
+        *,
+        may_feed: bool = False,
+        polling: Polling | None = None,
     ) -> None:
         super().__init__(url)
-        self._feed = BlockFeed(url, self._take, clock) if may_feed else None
+        self._feed: BlockFeed | None = None
+        if may_feed or polling:
+            head, polling = partial(self._latest, FRESH_SECONDS), polling or Polling()
+            self._feed = BlockFeed(url, self._take, head, polling=polling, has_stream=may_feed, clock=clock)
+        self._room = KEPT_OF_A_STREAM if may_feed else KEPT_BLOCKS
         self._fed: _Block | None = None
         self._mined_in = 0
         self._clock, self._asking, self._keeping = clock, threading.Lock(), threading.Lock()
         self._head: tuple[float, _Block | None] = -inf, None
         self._mined_at = -inf
         self._blocks: dict[str, _Block] = {}
+
+    @property
+    def kept_blocks(self) -> int:  # type: ignore[override]  # nobody sets it
+        """So many blocks are cheaper one by one than by their logs: more, if a stream has brought them."""
+        return max(KEPT_BLOCKS, min(self._room, len(self._blocks)))
 
     def call(self, method: str, *params: object) -> Any:
         if method == _BY_NUMBER and params == ("latest", False):
@@ -69,14 +86,32 @@ class SharedRpc(JsonRpc):
         return result
 
     def batch(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
-        """Raw blocks that the feed has brought cost no call."""
+        """What the feed has brought costs no call."""
         head = self._fed_head()
         if head is not None and all(method == _RAW for method, _ in calls):
             numbers = [quantity(str(params[0])) for _, params in calls]
             blocks = [self._down_to(number, head) for number in numbers]
             if [_number(block) for block in blocks if "raw" in block] == numbers:
                 return [block["raw"] for block in blocks]
-        return super().batch(calls)
+        told = [self._brought(method, params) for method, params in calls]
+        return told if calls and None not in told else super().batch(calls)
+
+    def _brought(self, method: str, params: Sequence[Any]) -> Any:
+        """Return the answer to a question on one block of the stream, by its hash; None for any other."""
+        asked = params[0] if params else None
+        block = self._blocks.get(str(asked.get("blockHash") if isinstance(asked, dict) else asked), {})
+        if "logs" not in block:
+            return None
+        if method == "eth_getLogs" and isinstance(asked, dict) and asked.keys() == {"blockHash", "address"}:
+            return [log for log in block["logs"] if log["address"].lower() == asked["address"].lower()]
+        if method == "eth_getTransactionByBlockHashAndIndex":
+            return next((one for one in block["sent"] if one["transactionIndex"] == params[1]), None)
+        return block if method == "eth_getBlockByHash" and not params[1] else None
+
+    def close_feed(self) -> None:
+        """Stop following the chain; calls still work."""
+        if self._feed is not None:
+            self._feed.close()
 
     def watch(self, seen: int, due: int, wake: Callable[[], None]) -> bool:
         return self._feed is not None and self._feed.watch(seen, due, wake)
@@ -105,9 +140,9 @@ class SharedRpc(JsonRpc):
         return self._head[1]
 
     def _ancestor(self, number: int) -> _Block | None:
-        """Return one of the head's KEPT_BLOCKS ancestors; None for any other, or while branches change."""
+        """Return one of the head's kept ancestors; None for any other, or while branches change."""
         head = self._latest(RECENT_SECONDS)
-        if head is None or not 0 <= _number(head) - number <= KEPT_BLOCKS:
+        if head is None or not 0 <= _number(head) - number <= self._room:
             return None
         if _number(self._down_to(number, head)) != number:
             with self._one_at_a_time():
@@ -132,8 +167,9 @@ class SharedRpc(JsonRpc):
         if not isinstance(block, dict):
             return False
         with self._keeping:
-            self._blocks[str(block.get("hash"))] = block
-            if len(self._blocks) > 2 * KEPT_BLOCKS:
+            name = str(block.get("hash"))
+            self._blocks[name] = self._blocks.get(name, {}) | block  # the stream tells more than a call
+            if len(self._blocks) > 2 * self._room:
                 del self._blocks[next(iter(self._blocks))]
         return True
 

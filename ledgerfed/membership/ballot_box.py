@@ -34,6 +34,7 @@ from ledgerfed.protocol.hashing import Address, Hash, Signature
 from ledgerfed.protocol.quorum import Threshold, at_least
 from ledgerfed.store.lock import locked
 from ledgerfed.store.study_folders import STUDIES, is_study
+from ledgerfed.store.wakeups import notify
 
 OWN, COUNT, PROPOSALS = "votes.json", "motions.json", "proposals"
 DEFAULT_HOME: Final = "ledgerfed-node"
@@ -204,6 +205,7 @@ class BallotBox:
 
     def _write(self, name: str, document: object) -> None:
         write_whole(self._home / name, json.dumps(document, indent=1).encode())
+        notify(self._home)
 
 
 def open_motions(home: Path) -> list[dict[str, Any]]:

@@ -32,6 +32,7 @@ from ledgerfed.protocol.hashing import Hash
 from ledgerfed.protocol.privacy import readers_among
 from ledgerfed.protocol.replay.epochs import Epoch
 from ledgerfed.store.lock import locked
+from ledgerfed.store.wakeups import notify
 
 FILE, LOCK = "terms.json", "terms.lock"
 ID_DIGITS: Final = 16
@@ -146,6 +147,7 @@ class TermsFile:
             after = change(before)
             if after != before:
                 write_whole(self.path, json.dumps(after.document(), indent=1).encode())
+                notify(self.path.parent)
         return after
 
     def join(self, terms: MemberTerms) -> None:

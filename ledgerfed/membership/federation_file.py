@@ -24,6 +24,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, require_hash, require_range, to_hex
 from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
+from ledgerfed.store.wakeups import notify
 from ledgerfed.transport import Peer
 from ledgerfed.transport.peer import link_url
 
@@ -155,6 +156,7 @@ def write_federation_file(path: Path, file: FederationFile) -> None:
         write_whole(path, (json.dumps(file.document(), indent=1) + "\n").encode())
     except OSError as error:
         raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
+    notify(path.parent)
 
 
 def _require_known(document: object, source: str) -> None:

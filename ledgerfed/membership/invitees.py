@@ -10,6 +10,7 @@ import json
 import os
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,6 +20,7 @@ from ledgerfed.membership.invitation import SECRET_BYTES, Invitation, node_docum
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.released import keep_released
 from ledgerfed.store.lock import locked
+from ledgerfed.store.wakeups import notify
 from ledgerfed.transport import Peer
 
 FILE: Final = "guests.json"
@@ -66,13 +68,13 @@ class Invitees:
     """The list of invitees in a node's directory; `read` and `change` may be called by several processes."""
 
     def __init__(self, directory: Path) -> None:
-        self._path = directory / FILE
+        self.directory, self._path = directory, directory / FILE
 
     def read(self) -> dict[str, Invitee]:
         """Return the invitees by name, in the order of their invitations."""
         try:
             document = json.loads(self._path.read_text("utf-8"))
-            return {name: _invitee(row) for name, row in document.items()}
+            return {name: _checked(json.dumps(row)) for name, row in document.items()}
         except FileNotFoundError:
             return {}
         except (OSError, ValueError, KeyError, TypeError) as error:
@@ -89,6 +91,7 @@ class Invitees:
             if guests.get(name) != changed:
                 rows = {who: _row(guest) for who, guest in (guests | {name: changed}).items()}
                 write_whole(self._path, json.dumps(rows, indent=1).encode(), private=True)
+                notify(self.directory)
         return changed
 
     def approve(self, name: str, compared: bytes | None = None, taken: Collection[bytes] = ()) -> Invitee:
@@ -115,6 +118,12 @@ def _row(guest: Invitee) -> dict[str, Any]:
     later = {"replaces": replaces, "arrived": guest.arrived, "passed_on": guest.passed_on}
     row = {"secret": guest.secret.hex(), "node": node, "approved": guest.approved}
     return row | {key: value for key, value in later.items() if value}
+
+
+@lru_cache(maxsize=2048)
+def _checked(row: str) -> Invitee:
+    """Return the invitee of a row in JSON; its signatures are checked once."""
+    return _invitee(json.loads(row))
 
 
 def _invitee(row: Mapping[str, Any]) -> Invitee:

@@ -34,6 +34,7 @@ from ledgerfed.membership.join_server import (
     TAKES_SIZES,
     TOKEN_HEADER,
 )
+from ledgerfed.membership.long_polls import HOLD_SECONDS, KNOWN_HEADER
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.task import settings_class
 from ledgerfed.protocol.canonical import fields
@@ -71,23 +72,30 @@ class Welcome:
         return "" if self.decisions.anchor_chain == NO_ANCHOR_CHAIN else self.decisions.anchor_chain
 
 
-def ask(invitation: Invitation, body: Mapping[str, Any] | None = None, task: str | None = None) -> Welcome:
+def ask(
+    invitation: Invitation,
+    body: Mapping[str, Any] | None = None,
+    task: str | None = None,
+    known: str | None = None,
+) -> Welcome:
     """Return the inviter's answer, or another's if it is away; a `node_document` as `body` asks to join.
 
-    `task` is the one that the partner has named; no other plug-in is loaded.
+    `task` is the one that the partner has named; no other plug-in is loaded. The answer may take a while if
+    the state is still the `known` one.
     Raises:
         WaitTimeoutError: no join endpoint answers.
         NewerVersionError: the inviter runs a later release.
         ConfigurationError: the federation has another task, or a plug-in that is not named.
     """
+    waits = {} if known is None else {KNOWN_HEADER: known}
     try:
-        return _ask_at(invitation, body or {}, {}, task)
+        return _ask_at(invitation, body or {}, waits, task)
     except WaitTimeoutError:
         for door in invitation.others:
             there = replace(invitation, url=door.url, founder=door.keeper, secret=invitation.token)
             with suppress(WaitTimeoutError, VerificationError):  # it may not have heard of the invitation
                 if there.is_pinned:
-                    return _ask_at(there, body or {}, {TOKEN_HEADER: to_hex(invitation.token)}, task)
+                    return _ask_at(there, body or {}, waits | {TOKEN_HEADER: to_hex(invitation.token)}, task)
         raise
 
 
@@ -149,9 +157,12 @@ def _post(
     """Return status and body of the answer; not decompressed, as a short one could expand without end."""
     session, place = session_at(url, JOIN_ENDPOINT, token_hash)
     sent = {"Accept-Encoding": "identity", LISTS_HEADER: "1", **headers}
+    patience = ANSWER_SECONDS + HOLD_SECONDS * (KNOWN_HEADER in headers)
     with (
         session,
-        session.post(place + PATH, question, headers=sent, timeout=ANSWER_SECONDS, stream=True) as response,
+        session.post(
+            place + PATH, question, headers=sent, timeout=(ANSWER_SECONDS, patience), stream=True
+        ) as response,
     ):
         answer: bytes = response.raw.read(MAX_MESSAGE_BYTES + 1, decode_content=False)
     if len(answer) > MAX_MESSAGE_BYTES:

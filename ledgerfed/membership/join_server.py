@@ -27,6 +27,7 @@ from ledgerfed.membership.endpoint_notices import EndpointNotice
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, token_of, write_answer
 from ledgerfed.membership.invitees import Invitee, Invitees
+from ledgerfed.membership.long_polls import KNOWN_HEADER, LongPolls
 from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
@@ -92,8 +93,7 @@ class Host:
             node = read_node(body)
             guest = self.book.change(name, lambda known: _current(known, guest).with_node(node))
         file = self.federation()
-        seated = file is not None and _is_seated(name, guest, file)
-        state = MEMBER if seated else APPROVED if guest.approved else ASKED if guest.address else INVITED
+        state = _state(name, guest, file)
         chain, anchors = (
             ",".join(endpoints(urls)[: None if lists else 1]) for urls in (self.chain_url, self.anchor_url)
         )
@@ -103,7 +103,7 @@ class Host:
             "state": state,
             "decisions": replace(decisions, anchor_chain=anchors).document(),
             "chain": chain or NO_CHAIN,
-            "federation": file.document() if seated and file is not None else None,
+            "federation": file.document() if state == MEMBER and file is not None else None,
         }
         if (fixed := FixedSize.of(file, name)) is not None:
             said[FIXED] = fixed.document()
@@ -112,6 +112,15 @@ class Host:
         if self.is_one_port:
             said[ONE_PORT] = True
         return write_answer(self.signer, question, said)
+
+    def asker(self, question: bytes, token: bytes | None) -> str:
+        """Return the name of the invitee that asks; raises as `answer`."""
+        return read_question(question, {name: one.secret for name, one in self._expected(token).items()})[0]
+
+    def states(self) -> dict[str, str]:
+        """Return the state that each invitee would be told."""
+        file = self.federation()
+        return {name: _state(name, guest, file) for name, guest in self.book.read().items()}
 
     def token_hashes(self) -> set[bytes]:
         """Return the hashes of the tokens of all who may ask here; one who has come and left may not."""
@@ -152,6 +161,11 @@ def _current(known: Invitee | None, asking: Invitee) -> Invitee:
     if known is not None and not asking.passed_on:
         raise VerificationError("this invitation has just been replaced; ask for the new one")
     return asking
+
+
+def _state(name: str, guest: Invitee, file: FederationFile | None) -> str:
+    is_seated = file is not None and _is_seated(name, guest, file)
+    return MEMBER if is_seated else APPROVED if guest.approved else ASKED if guest.address else INVITED
 
 
 def _is_seated(name: str, guest: Invitee, file: FederationFile) -> bool:
@@ -199,10 +213,12 @@ def reception(
     def present() -> Host:
         return host if isinstance(host, Host) else host()
 
-    def answer(question: bytes, request: Request) -> bytes:
+    def token_of(request: Request) -> bytes | None:
         shown = request.headers.get(TOKEN_HEADER)
-        token = None if shown is None else from_hex("the token", shown, SECRET_BYTES)
-        return present().answer(question, token, lists=LISTS_HEADER in request.headers)
+        return None if shown is None else from_hex("the token", shown, SECRET_BYTES)
+
+    def answer(question: bytes, request: Request) -> bytes:
+        return present().answer(question, token_of(request), lists=LISTS_HEADER in request.headers)
 
     async def tell(_: Request) -> Response:
         return Response(await run_in_threadpool(lambda: present().presence()))
@@ -214,18 +230,23 @@ def reception(
             if len(question) > MAX_QUESTION_BYTES:
                 return Response("a question is shorter\n", 413, media_type="text/plain")
         try:
+            if (known := request.headers.get(KNOWN_HEADER)) is not None:
+                name = await run_in_threadpool(lambda: present().asker(question, token_of(request)))
+                await polls.hold(name, known)
             return Response(await run_in_threadpool(answer, question, request), media_type="application/json")
         except LedgerFedError as error:
             status = 403 if isinstance(error, VerificationError) else 409 if error.exit_code == 5 else 400
             return Response(f"{error}\n", status, media_type="text/plain; charset=utf-8")
 
+    polls = LongPolls(lambda: present().states())
     app = Starlette(routes=[Route(PATH, take, methods=["POST"]), Route(NODE_PATH, tell)])
     server = web_server(app, tls, log_config=None, lifespan="off")
     with closing(listen(address, port, remedy)) as listener:
         thread = threading.Thread(target=server.run, args=([listener],), daemon=True)
         thread.start()  # who asks before it serves waits
         try:
-            yield listener.getsockname()[1]
+            with polls.running(lambda: present().book.directory):
+                yield listener.getsockname()[1]
         finally:
             server.should_exit = True
             thread.join()

@@ -40,6 +40,7 @@ FEWEST_BLOCKS: Final = 12
 """The shortest window: a transaction may take several blocks."""
 LONGEST: Final = {"name": 64, "target": 32_767}
 """In characters; a column's name may fill a cell of Excel."""
+LONGEST_WINDOW: Final = 3600
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,6 +63,7 @@ class Settings(Record):
     closed: bool = False
     leaves_on_chain: bool = False
     privacy: SecureSettings | None = None
+    window_seconds: int | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
@@ -102,6 +104,8 @@ class Settings(Record):
             if not isinstance(getattr(self, what), bool):
                 raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
         require_range("fork_depth", self.fork_depth, 1, DEEPEST_FORK)
+        if self.window_seconds is not None:
+            require_range("window_seconds", self.window_seconds, WINDOWS.commit // 4, LONGEST_WINDOW)
         Links(self.topology, self.degree)
         require_range("anchor_every", self.anchor_every, 0, 1 << 16)
         url = self.anchor_chain
@@ -138,8 +142,8 @@ class Settings(Record):
         return replace(self, privacy=None, members=min(members, MOST_FOUNDERS) if is_small else self.members)
 
     def document(self) -> dict[str, Any]:
-        """Return the JSON object; earlier releases refuse the key `privacy`, so only secure sums have it."""
-        return without_unset(Record.document(self), ("privacy",))
+        """Return the JSON object; earlier releases refuse the keys that it has only if they are set."""
+        return without_unset(Record.document(self), ("privacy", "window_seconds"))
 
     def own_document(self) -> dict[str, Any]:
         """Return the keys of the JSON object that are the task's own."""
@@ -154,7 +158,7 @@ class Settings(Record):
         return replace(
             config,
             depth=min(wanted, (MOST_MEMBERS - 1).bit_length()),
-            windows=windows(block_seconds, self.fork_depth),
+            windows=windows(block_seconds, self.fork_depth, self.window_seconds),
             leaves_on_chain=self.leaves_on_chain,
         )
 
@@ -171,15 +175,15 @@ class Settings(Record):
         return cls.completed(usual | document if isinstance(document, dict) else document)
 
 
-def windows(block_seconds: float, fork_depth: int = WINDOWS.challenge) -> Windows:
-    """Return a round's windows in blocks, as many seconds long as those of `defaults.WINDOWS`.
+def windows(block_seconds: float, fork_depth: int = WINDOWS.challenge, seconds: int | None = None) -> Windows:
+    """Return a round's windows in blocks, so many `seconds` long, or as those of `defaults.WINDOWS`.
 
     The windows in which a member can object, after the seal and after the certificate, are as long as forks
     are deep: an objection may be on a branch of the chain that is given up.
     """
 
-    def blocks(seconds: int) -> int:
-        return max(FEWEST_BLOCKS, ceil(seconds / block_seconds))
+    def blocks(usual: int) -> int:
+        return max(FEWEST_BLOCKS, ceil((seconds or usual) / block_seconds))
 
     return replace(
         WINDOWS,

@@ -60,6 +60,7 @@ degree = {degree}  # with random and dynamic, how many members each one dials
 anchor_every = {anchor_every}  # after so many rounds one payment on another chain makes them final; 0: none
 anchor_chain = {anchor_chain}  # that chain, such as "https://rpc.example"
 fork_depth = {fork_depth}  # how many of its newest blocks the chain may replace; 3 will do if it never does
+{window}\
 leaves_on_chain = {leaves_on_chain}  # true: all fingerprints of a round go on chain, not only their root
 closed = {closed}  # true: nobody joins or leaves after the founding, and no rule ever changes
 
@@ -109,6 +110,7 @@ def write_founder(
     of_port = asdict(founder.ports)
     count = of_port.pop("ports")
     text = (_OF_STUDY if of_study else _TEXT).format(
+        window=_window_line(founder.decisions.window_seconds),
         **spelled_values(common | own),
         ports=_NEXT_TWO if count == THREE else _PORTS.format(spelled(count)),
         data=setting_lines({"data": source.place or None}),
@@ -239,3 +241,7 @@ def _peers(own: Mapping[str, Any], *, is_one_port: bool = False) -> tuple[str, .
 
 
 keep_released(__name__)
+
+
+def _window_line(seconds: int | None) -> str:
+    return f"window_seconds = {seconds}  # the time for each phase of a round\n" if seconds else ""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from btclib_secp256k1 import keys, recovery
 
 from ledgerfed.errors import InvalidValueError, VerificationError
@@ -22,6 +24,7 @@ def sign_digest(private_key: bytes, digest: bytes) -> bytes:
     return signature + bytes([27 + parity])
 
 
+@lru_cache(maxsize=2048)
 def recover_address(digest: bytes, signature: bytes) -> bytes:
     """Return the 20-byte address that signed `digest`.
 

@@ -74,6 +74,7 @@ class Inbox:
 
     def __init__(self, max_messages: int = MAX_WAITING, max_bytes: int = MAX_MESSAGE_BYTES) -> None:
         self.arrived = threading.Event()
+        self.wakers: dict[str, Callable[[], None]] = {}
         self._bounds, self._numbers = (max_messages, max_bytes), count()
         self._lock = threading.Lock()
         self._topics: set[str] = set()
@@ -95,7 +96,9 @@ class Inbox:
             is_repeat = (mark := hash(message)) in self._recent
             if not is_repeat:
                 self._recent.append(mark)
-        if not (is_repeat and self.repeats_wait):
+        if (wake := self.wakers.get(message.topic)) is not None:
+            wake()
+        elif not (is_repeat and self.repeats_wait):
             self.arrived.set()
 
     def take(self, topic: str) -> list[Message]:
@@ -119,6 +122,16 @@ class InProcessTransport:
     has_twin = False
     """Whether another process uses this node's key and started earlier."""
 
+    @property
+    def has_released_member(self) -> bool:
+        """Whether a member needs every message; in one process, sending to all costs nothing."""
+        return True
+
+    @property
+    def crowd_factor(self) -> float:
+        """By how much a node says things to all less often than usual (`transport.crowd`)."""
+        return 1.0
+
     def __init__(self) -> None:
         self._inboxes: defaultdict[int, Inbox] = defaultdict(lambda: Inbox(maxsize, maxsize))
         self._handlers: dict[tuple[int, str], Handler] = {}
@@ -134,6 +147,12 @@ class InProcessTransport:
     def send(self, topic: str, sender: int, _receiver: int, data: bytes) -> None:
         """Send a message that one peer needs; others may get it too. Nodes of 2e47c226 do not take it."""
         self.publish(topic, sender, data)
+
+    def publish_to(self, topic: str, sender: int, receivers: Collection[int], data: bytes) -> None:
+        """Send to these peers alone; otherwise as `publish`."""
+        for peer in self._listeners(topic, sender):
+            if peer in receivers:
+                self._inboxes[peer].put(Message(topic, sender, data))
 
     def _deliver(self, message: Message) -> None:
         for peer in self._listeners(message.topic, message.sender):
@@ -151,6 +170,10 @@ class InProcessTransport:
     def wake(self, peer: int) -> None:
         """End the peer's wait for messages, as if one had come."""
         self._inboxes[peer].arrived.set()
+
+    def wake_on(self, topic: str, peer: int, wake: Callable[[], None]) -> None:
+        """Let a topic's messages call `wake` instead of ending the peer's wait: another thread reads them."""
+        self._inboxes[peer].wakers[topic] = wake
 
     def let_repeats_wait(self, peer: int, *, wait: bool) -> None:
         """Say whether the peer reads its messages soon anyway, so that a repeated one need not wake it."""

@@ -28,6 +28,8 @@ MAX_AT_ONCE: Final = 4
 """The most requests of one member on one lane that are answered at the same time; of all, ANSWERERS."""
 ANSWERERS: Final = 16
 _STUDY: Final = "study 0x"
+Receivers = int | tuple[int, ...]
+"""One member, EVERYONE, or some."""
 
 
 def study_lane(contract: bytes) -> str:
@@ -81,18 +83,18 @@ class SendQueue:
     """The messages that wait to be published; safe to use from several threads."""
 
     def __init__(self) -> None:
-        self._lanes: defaultdict[str, Newest[tuple[str, bytes, int]]] = defaultdict(Newest)
+        self._lanes: defaultdict[str, Newest[tuple[str, bytes, Receivers]]] = defaultdict(Newest)
         self._changed = threading.Condition()
         self._is_closed = False
 
-    def put(self, topic: str, data: bytes, receiver: int = EVERYONE) -> None:
+    def put(self, topic: str, data: bytes, receiver: Receivers = EVERYONE) -> None:
         """Queue a message; if its lane is full, the oldest of that lane is dropped."""
         with self._changed:
             message = topic, data, receiver
             self._lanes[lane_of(topic)].keep(len(data), message, MAX_WAITING, 2 * MAX_SEALED_BYTES)
             self._changed.notify()
 
-    def take(self) -> tuple[str, bytes, int] | None:
+    def take(self) -> tuple[str, bytes, Receivers] | None:
         """Wait for the next topic, data and receiver, of the lane whose turn it is; None once closed."""
         with self._changed:
             self._changed.wait_for(lambda: self._lanes or self._is_closed)

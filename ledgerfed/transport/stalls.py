@@ -28,6 +28,9 @@ from ledgerfed.transport.connections import Connection, acknowledged, descriptor
 from ledgerfed.transport.tunnel.carriers import carrier_of
 
 POLL_SECONDS: Final = 0.2
+QUIET_SECONDS, BUSY_SECONDS = 2.0, 30.0
+"""The system does not announce a full link, and zenoh passes others' messages on unseen. So links are
+looked at after the first time in any case, and often for the second after a long message."""
 _log = logging.getLogger(__name__)
 _Since = dict[tuple[int, int], float]
 
@@ -69,6 +72,7 @@ class StallWatch:
         self._wake = wake
         self._linked, self._seconds, self._pause, self._waits = linked, seconds, pause, waits or Waits()
         self._changed, self._closed = threading.Event(), threading.Event()
+        self._stirred, self._busy_until = threading.Event(), time.monotonic() + BUSY_SECONDS
         self._thread = threading.Thread(target=self._watch, daemon=True)
         self._thread.start()
 
@@ -79,13 +83,22 @@ class StallWatch:
     def close(self) -> None:
         """Stop watching."""
         self._closed.set()
+        self._stirred.set()
         self._thread.join()
+
+    def stir(self) -> None:
+        """Look often for a while: a link may fill."""
+        self._busy_until = time.monotonic() + BUSY_SECONDS
+        self._stirred.set()
 
     def _watch(self) -> None:
         watched: dict[int, Connection] = {}
         stalled: _Since = {}
         unread: _Since = {}
         while not self._closed.wait(POLL_SECONDS):
+            self._stirred.clear()
+            if not (stalled or unread) and time.monotonic() >= self._busy_until:
+                self._stirred.wait(QUIET_SECONDS)
             self._wake()
             if sys.platform != "linux":
                 continue

@@ -23,6 +23,7 @@ from typing import Final, Self
 from ledgerfed.errors import InvalidValueError, LedgerFedError, VerificationError, WaitTimeoutError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.transport.crowd import crowd_factor
 from ledgerfed.transport.envelope import MAX_TOPIC_BYTES
 from ledgerfed.transport.in_process import Message
 from ledgerfed.transport.lanes import study_lane
@@ -85,6 +86,14 @@ class StudyTransport(NodeTransport):
         """Whether another process uses this node's key and started earlier."""
         return self._links.has_twin
 
+    @property
+    def has_released_member(self) -> bool:
+        return self._links.has_released_member
+
+    @property
+    def crowd_factor(self) -> float:
+        return 1.0 if self.has_released_member else crowd_factor(len(self._peers))
+
     def require_sound(self, seconds: float = 0) -> None:
         self._links.require_sound(seconds)
 
@@ -130,6 +139,13 @@ class StudyTransport(NodeTransport):
         if (seat := self._present().get(address)) is not None and not self.only_answers:
             sealed = self._seal(_MESSAGE, address, _framed(Message(topic, sender, data)))
             self._links.send(self._lane, self._links.index, seat, sealed)
+
+    def publish_to(self, topic: str, sender: int, receivers: Collection[int], data: bytes) -> None:
+        """Queue a message to some members, encrypted once; otherwise as `publish`."""
+        present, wanted = self._present(), {*map(self._address_of, receivers)}
+        if (seats := [present[one] for one in wanted & present.keys()]) and not self.only_answers:
+            sealed = self._seal(_MESSAGE, None, _framed(Message(topic, sender, data)), among=wanted)
+            self._links.publish_to(self._lane, self._links.index, seats, sealed)
 
     def request(self, peer: int, protocol: str, data: bytes, _sender: int) -> bytes:
         """Ask one member and return its answer; WaitTimeoutError: there is none."""
@@ -218,9 +234,12 @@ class StudyTransport(NodeTransport):
 
     # --- encryption -----------------------------------------------------------------------------------
 
-    def _seal(self, kind: bytes, reader: bytes | None, content: bytes) -> bytes:
-        """Return the content encrypted for one reader, or for all present members."""
+    def _seal(
+        self, kind: bytes, reader: bytes | None, content: bytes, among: set[bytes] | None = None
+    ) -> bytes:
+        """Return the content encrypted for one reader, or for the present members `among` some."""
         key, readers = self._own_key.for_readers(self._present) if reader is None else (None, {reader})
+        readers = readers if among is None else readers & among
         return seal(self._keys.of(readers), self._context(kind, self._keys.own.address), content, key)
 
     def _open(self, kind: bytes, author: bytes, sealed: bytes) -> bytes:

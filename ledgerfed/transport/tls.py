@@ -88,6 +88,15 @@ class TlsKey:
         return self._client_context
 
     def _issued(self, public: bytes, *, is_authority: bool) -> bytes:
+        if (public, is_authority) not in self._issued_once:
+            self._issued_once[public, is_authority] = self._issue(public, is_authority=is_authority)
+        return self._issued_once[public, is_authority]
+
+    @cached_property
+    def _issued_once(self) -> dict[tuple[bytes, bool], bytes]:
+        return {}
+
+    def _issue(self, public: bytes, *, is_authority: bool) -> bytes:
         """Return a client's certificate (PEM) of a key, or the one that marks that key as its authority.
 
         OpenSSL trusts a self-signed certificate only if it has the very bytes, which only its owner can make.

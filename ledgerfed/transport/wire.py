@@ -31,7 +31,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count
 from math import inf
@@ -55,6 +55,8 @@ SLOW_SECONDS: Final = 5.0
 """zenoh's default; a link of 10 Mbit/s carries 6 MB in it."""
 LEASE_SECONDS: Final = 4.0
 """A neighbour that has sent nothing for so long counts as gone."""
+SHORT_BYTES: Final = 1 << 13
+"""Messages up to this size take long to fill a link."""
 PARTING_SECONDS: Final = 2.0
 """How long a session that is to be closed waits for the end of its links."""
 RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 960.0
@@ -69,6 +71,10 @@ _SETTINGS: Final = {
     "scouting/gossip/autoconnect": {"router": [], "peer": []},
     "transport/shared_memory/enabled": False,
     "transport/link/rx/max_message_size": MAX_MESSAGE_BYTES + (1 << 16),
+}
+_OF_CLIENT: Final = {"mode": "client", "connect/exit_on_failure": True, "connect/timeout_ms": 20_000}
+"""A client opens only once it is connected; else the node becomes a router, which does not wait."""
+_TIME_OUTS: Final = {
     "transport/link/tx/lease": int(1000 * LEASE_SECONDS),
     "transport/link/tx/queue/congestion_control/block/wait_before_close": int(1_000_000 * SLOW_SECONDS),
 }
@@ -78,13 +84,16 @@ _SETTINGS: Final = {
 class Plan:
     """A node's links: the URLs where it listens and to which it connects, and zenoh's TLS settings.
 
-    `tunnels` are further ones, through one ports.
+    `tunnels` are further ones, through one ports. The links' time-outs are `slack` times as long as usual.
+    Among a crowd, a node with a single link is zenoh's client: routers would all compute routes to it.
     """
 
     listen: str | None
     dial: tuple[str, ...] = ()
     tls: dict[str, object] | None = None
     tunnels: Tunnels | None = None
+    slack: int = 1
+    is_crowd: bool = False
 
     def configuration(self, listen: Sequence[str] = (), connect: Sequence[str] = ()) -> zenoh.Config:
         """Return zenoh's settings, with further endpoints at which it listens and to which it connects."""
@@ -94,7 +103,9 @@ class Plan:
             "connect/endpoints": [*map(_endpoint, self.dial), *connect],
         }
         tls = {} if self.tls is None else {"transport/link/tls": self.tls}
-        for key, value in (_SETTINGS | links | tls).items():
+        slower = {key: self.slack * value for key, value in _TIME_OUTS.items()}
+        is_leaf = self.is_crowd and not links["listen/endpoints"] and len(links["connect/endpoints"]) == 1
+        for key, value in (_SETTINGS | slower | links | tls | (_OF_CLIENT if is_leaf else {})).items():
             found.insert_json5(key, json.dumps(value))
         return found
 
@@ -145,6 +156,7 @@ class Wire:
 
     def put(self, data: bytes, credentials: bytes) -> None:
         """Publish data to all nodes; waits up to SLOW_SECONDS for a slow neighbour."""
+        self._expect_stalls(len(data))
         with self._waits.noted(), self._lock, self._surviving(self._session):
             if self._session is not None:
                 block = zenoh.CongestionControl.BLOCK
@@ -164,6 +176,7 @@ class Wire:
 
         A reply has the priority of its question, which is low if it `is_bulk`.
         """
+        self._expect_stalls(len(data))
         with nullcontext() if is_bulk else self._waits.noted(), self._surviving(session := self._session):
             if session is not None:
                 return session.get(
@@ -180,6 +193,7 @@ class Wire:
 
     def reply(self, query: zenoh.Query, data: bytes, signature: bytes) -> None:
         """Answer a request. Its session may have been replaced; `follow` finds a present one that fails."""
+        self._expect_stalls(len(data))
         with self._surviving(None):
             query.reply(f"{self.own}/0", data, attachment=signature)
 
@@ -195,18 +209,24 @@ class Wire:
         """Return the identifiers of the directly linked nodes."""
         with self._surviving(session := self._session):
             if session is not None:
-                return frozenset(map(str, session.info.routers_zid()))
+                return frozenset((*map(str, session.info.routers_zid()), *self._ends.copy()))
         return frozenset()
 
     def failures(self) -> dict[str, str]:
         """Return why links through one ports have failed for a while, by the HOST:PORT that is dialled."""
         return self._tunnelled.failures()
 
+    def _expect_stalls(self, size: int) -> None:
+        if size > SHORT_BYTES and (stalls := self._stalls) is not None:
+            stalls.stir()
+
     def _open(self, plan: Plan) -> None:
         session = self._session = self._new_session(plan)
         self._plan, self._heard = plan, time.monotonic()
         linked, wake = partial(self._connections, session), partial(self._wake, session)
-        stalls = self._stalls = StallWatch(linked, STUCK_SECONDS, PAUSE_SECONDS, self._waits, wake)
+        stalls = self._stalls = StallWatch(
+            linked, plan.slack * STUCK_SECONDS, plan.slack * PAUSE_SECONDS, self._waits, wake
+        )
 
         ends = self._ends = {}
 
@@ -229,6 +249,8 @@ class Wire:
             return zenoh.open(plan.configuration(tunnelled.listen, tunnelled.connect))
         except zenoh.ZError as error:
             tunnelled.close()
+            if plan.is_crowd:
+                return self._new_session(replace(plan, is_crowd=False), tries)
             if tunnelled.listen and tries > 1:  # another program may have taken the port that was picked
                 return self._new_session(plan, tries - 1)
             place = plan.listen or tunnelled.inner_url

@@ -7,6 +7,8 @@ No node on the way is trusted, neither members nor relays. Rules:
 - each study has a lane of its own, with these limits for itself (`lanes`);
 - all members are asked regularly to introduce themselves. Their answers show which are silent, how long each
   takes, and where each listens, so a node that knows one address finds the others;
+- in a crowd (`crowd`), only members that listen answer that. The signed question is the others' sign of life,
+  and their sessions are asked for when they first speak;
 - a member that did not answer gets no more requests until it sends something.
 """
 
@@ -16,6 +18,7 @@ import threading
 import time
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from itertools import filterfalse
 from math import inf
@@ -35,6 +38,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.released import keep_released
+from ledgerfed.transport.crowd import CROWD, crowd_factor, is_of_earlier_release
 from ledgerfed.transport.envelope import (
     EVERYONE,
     Counter,
@@ -45,7 +49,7 @@ from ledgerfed.transport.envelope import (
     write_credentials,
 )
 from ledgerfed.transport.in_process import Message
-from ledgerfed.transport.lanes import OWN, Answerers, LaneEnd, SendQueue, lane_of, largest_on
+from ledgerfed.transport.lanes import OWN, Answerers, LaneEnd, Receivers, SendQueue, lane_of, largest_on
 from ledgerfed.transport.links import DYNAMIC, Links
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.peer import TLS, Peer, Signs, twin_at
@@ -62,12 +66,14 @@ if TYPE_CHECKING:
 REQUEST_SECONDS: Final = 5.0
 RENEW_SECONDS: Final = 2.0
 FEW: Final = 8
-"""With more members than this, subscriptions are repeated less often, as each reaches all nodes."""
+"""With more members than this, a question that times out is not followed by a call to all."""
 FIRST_PAUSE, LONGEST_PAUSE = 0.5, 10.0
 """The pause between two requests to all members to introduce themselves."""
 MANY: Final = 50
-"""With more members than this, these pauses grow in proportion: each node receives all introductions, so the
-traffic of an idle node would grow with the number of members (ADR 31)."""
+"""Beside a node of an earlier release, these pauses grow in proportion from so many members on (ADR 31)."""
+_AGE_BYTES: Final = 8
+_IF_LISTENING: Final = b"\0"
+"""Before a hello's age, it says that only a member that listens need answer."""
 SETTLE_SECONDS: Final = 0.15
 """The time until a new link can be used: zenoh computes routes after a tenth of a second."""
 _ANSWER: Final = b"ledgerfed answer "
@@ -103,6 +109,7 @@ class ZenohTransport(NodeTransport):
         self._passes: PassFinder | None = None
         self._began, self._counter = time.monotonic(), Counter()
         self._peers = PeerTracker(federation, index, peers)
+        self._released: set[bytes] = set()
         self._closed, self._news, self._met = threading.Event(), threading.Event(), threading.Event()
         self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
         self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
@@ -140,6 +147,15 @@ class ZenohTransport(NodeTransport):
     def index(self) -> int:
         """This node's registry index."""
         return self._index
+
+    @property
+    def has_released_member(self) -> bool:
+        """Whether a member was last heard with a node of an earlier release."""
+        return bool(self._released) and any(peer.address in self._released for peer in self._peers.peers)
+
+    @property
+    def crowd_factor(self) -> float:
+        return 1.0 if self.has_released_member else crowd_factor(len(self._peers.peers))
 
     def open_lane(self, lane: str, end: LaneEnd) -> None:
         """Hand what comes on a lane to `end` from now on; ConflictError: the lane is open already."""
@@ -190,6 +206,14 @@ class ZenohTransport(NodeTransport):
     def send(self, topic: str, sender: int, receiver: int, data: bytes) -> None:
         """Queue a message to one member, or to EVERYONE; otherwise as `publish`."""
         del sender  # it is this node
+        self._queue(topic, receiver, data)
+
+    def publish_to(self, topic: str, sender: int, receivers: Collection[int], data: bytes) -> None:
+        """Queue a message to some members, signed once; otherwise as `publish`."""
+        del sender
+        self._queue(topic, tuple(sorted({*receivers} - {self._index})), data)
+
+    def _queue(self, topic: str, receiver: Receivers, data: bytes) -> None:
         if len(data) > (largest := largest_on(topic)):
             raise InvalidValueError(
                 f"a message has at most {largest} bytes, got {len(data)}; publish its hash"
@@ -211,7 +235,7 @@ class ZenohTransport(NodeTransport):
         The peer does not count as silent then: the link may only be full.
         """
         credentials, digest = self._seal(Kind.REQUEST, protocol, peer, data)
-        for reply in self._wire.get(peer, data, credentials, seconds, is_bulk=True):
+        for reply in self._wire.get(peer, data, credentials, self._stretched(seconds), is_bulk=True):
             with suppress(LedgerFedError):
                 member, answer = self._authentic(reply, digest, protocol)
                 if member == peer:
@@ -234,16 +258,24 @@ class ZenohTransport(NodeTransport):
 
     def _send(self) -> None:
         for topic, data, receiver in iter(self._outbox.take, None):
-            credentials, _ = self._seal(Kind.GOSSIP, topic, receiver, data)
+            named, each = (EVERYONE, receiver) if isinstance(receiver, tuple) else (receiver, (receiver,))
+            credentials, _ = self._seal(Kind.GOSSIP, topic, named, data)
             if receiver == EVERYONE:
                 self._wire.put(data, credentials)
-            else:  # zenoh addresses one node only with a query, which stays without an answer
-                self._wire.get(receiver, data, credentials, REQUEST_SECONDS)
+                continue
+            for one in each:  # zenoh addresses one node only with a query, which stays without an answer
+                self._wire.get(one, data, credentials, self._stretched(REQUEST_SECONDS))
+
+    def _stretched(self, seconds: float) -> float:
+        """Return a time-out for this number of members: among many, a node may be busy for long."""
+        return seconds * crowd_factor(len(self._peers.peers))
 
     def _ask(self, receiver: int, protocol: str, data: bytes) -> Iterator[tuple[int, bytes]]:
         """Yield (peer, answer) as answers arrive, until all have come or the time-out is over."""
         credentials, digest = self._seal(Kind.REQUEST, protocol, receiver, data)
         asked, seconds = time.monotonic(), min(self._peers.answer_timeout(receiver), REQUEST_SECONDS)
+        if len(self._peers.peers) >= CROWD:
+            seconds = max(seconds, self._stretched(HELLO_SECONDS))
         for reply in self._wire.get(receiver, data, credentials, seconds):
             with suppress(LedgerFedError):
                 yield self._authentic(reply, digest, protocol)
@@ -272,6 +304,8 @@ class ZenohTransport(NodeTransport):
             before = self._peers.peers  # if a key is replaced meanwhile, its word is not its successor's
             envelope, data = self._peers.open(heard.attachment, heard.payload)
             key = (before if envelope.sender < len(before) else self._peers.peers)[envelope.sender].address
+            if envelope.kind is Kind.HELLO:
+                self._note_release(key, envelope.session)
             if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data, key)):
                 self._greet(envelope.sender)
 
@@ -292,7 +326,8 @@ class ZenohTransport(NodeTransport):
         elif isinstance(heard, zenoh.Sample):
             return
         elif envelope.kind is Kind.HELLO:
-            self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
+            if len(data) <= _AGE_BYTES or self.url is not None or envelope.sender == self._index:
+                self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
         elif envelope.kind is Kind.REQUEST:
             self._answerers.submit(envelope.sender, partial(self._answer, heard, envelope, data))
 
@@ -337,7 +372,8 @@ class ZenohTransport(NodeTransport):
     def _greet(self, receiver: int) -> None:
         """Ask a member, or all, to introduce themselves; the answers are processed as they arrive."""
         asked = time.monotonic()
-        age = int(1000 * (asked - self._began)).to_bytes(8, "big")
+        age = int(1000 * (asked - self._began)).to_bytes(_AGE_BYTES, "big")
+        age = _IF_LISTENING + age if receiver == EVERYONE and self.crowd_factor > 1 else age
         credentials, digest = self._seal(Kind.HELLO, "hello", EVERYONE, age)
 
         def meet(reply: zenoh.Reply) -> None:
@@ -345,16 +381,27 @@ class ZenohTransport(NodeTransport):
                 index, answer = self._authentic(reply, digest, "hello")
                 said, now = Introduction.from_bytes(answer), time.monotonic()
                 if index != self._index:
+                    self._note_release(self._peers.peers[index].address, said.session)
                     if self._peers.meet(index, said, now - asked):
                         self._news.set()
                 elif said.running > 1000 * (now - self._began):
                     self.has_twin, self.trouble = True, twin_at(said.url or "another machine")
                 self._met.set()
 
-        self._wire.get(receiver, age, credentials, HELLO_SECONDS, meet)
+        self._wire.get(receiver, age, credentials, self._stretched(HELLO_SECONDS), meet)
+
+    def _note_release(self, address: bytes, session: bytes) -> None:
+        (self._released.add if is_of_earlier_release(session) else self._released.discard)(address)
 
     def _plan(self) -> Plan:
         """Return the links that this node should have now."""
+        return replace(
+            self._links_due(),
+            slack=round(crowd_factor(len(self._peers.peers))),
+            is_crowd=len(self._peers.peers) >= CROWD,
+        )
+
+    def _links_due(self) -> Plan:
         peers, dynamic = self._peers.peers, self._links.topology == DYNAMIC
         urls = {index: peer.url for index, peer in enumerate(peers) if peer.url is not None}
         before = urls.pop(self._index, self.url)  # if it is another one, a copy of this node may be there
@@ -396,24 +443,29 @@ class ZenohTransport(NodeTransport):
 
     def _watch(self) -> None:
         """Keep up the links, and ask all members regularly to introduce themselves."""
-        pause, asked = FIRST_PAUSE, -inf
+        pause, asked, renewal = FIRST_PAUSE, -inf, RENEW_SECONDS
         while not self._closed.is_set():
-            crowd = max(1.0, len(self._peers.peers) / MANY)
             try:
                 self._wire.follow(self._plan())
             except ConfigurationError as error:  # a session that died may hold the port while it is there
                 self.trouble = self.trouble or error
             self._find_passes()
-            now = time.monotonic()
-            if now - asked >= REQUEST_SECONDS:
+            now, crowd, members = time.monotonic(), self.crowd_factor, len(self._peers.peers)
+            is_quiet = crowd > 1 and self._met.is_set()
+            between = crowd * LONGEST_PAUSE if is_quiet else max(1.0, members / MANY) * pause
+            if crowd > 1:
+                self._peers.note_silence(now - 2 * crowd * LONGEST_PAUSE)
+            elif now - asked >= REQUEST_SECONDS:
                 self._peers.note_silence(asked)
-            if now - asked >= crowd * pause:
+            if now - asked >= between:
                 self._greet(EVERYONE)
                 pause, asked = min(2 * pause, LONGEST_PAUSE), now
-            if self._news.wait(min(crowd * pause, RENEW_SECONDS * max(1.0, len(self._peers.peers) / FEW))):
-                self._closed.wait(SETTLE_SECONDS)
+            if self._news.wait(between if is_quiet else min(pause, renewal) * max(1.0, members / MANY)):
+                self._closed.wait(SETTLE_SECONDS * crowd)
                 self._news.clear()
-                pause, asked = FIRST_PAUSE, -inf
+                pause, asked, renewal = FIRST_PAUSE, asked if is_quiet else -inf, RENEW_SECONDS
+            else:  # routes change with the links, and a subscription is lost only then
+                renewal = min(LONGEST_PAUSE, 1.25 * renewal)
 
 
 def _listening(url: str | None, bind: str | None) -> str | None:

@@ -7,6 +7,7 @@ import pytest
 from support.harness.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
+from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.shared_rpc import SharedRpc
 
@@ -58,27 +59,31 @@ def test_an_empty_block_before_the_due_one_wakes_nobody_but_a_transaction_does(c
 def test_a_transaction_among_more_blocks_than_the_stream_tells_wakes_too(chain):
     rpc, woken = _fed(chain), threading.Event()
     rpc.watch(0, 1000, woken.set)
-    chain.chain.mine(100)
+    chain.chain.mine(300)
     assert woken.wait(PATIENCE)
-    until(lambda: rpc.call(*LATEST)["number"] == hex(100), "the newest block")
+    until(lambda: rpc.call(*LATEST)["number"] == hex(300), "the newest block")
     assert rpc.batch([("debug_getRawBlock", ["0x1"])]) == [f"0x{chain.chain.raw_block(1).hex()}"]
 
 
-def test_a_chain_that_stops_wakes_those_who_watch_and_they_poll(chain, caplog):
+def test_a_chain_that_stops_wakes_those_who_watch_again_and_again(chain, caplog):
     rpc, woken = _fed(chain), threading.Event()
     rpc.watch(0, 10, woken.set)
     chain.stop()
     assert woken.wait(PATIENCE)
-    assert not rpc.watch(0, 10, woken.set)
+    woken.clear()
+    assert rpc.watch(0, 10, woken.set)
+    assert woken.wait(PATIENCE)
+    rpc.close_feed()
     assert not [record for record in caplog.records if record.levelname == "ERROR"]
 
 
-def test_a_chain_without_the_stream_is_asked_for_it_once():
+@pytest.mark.parametrize("given", [{"may_feed": True}, {"polling": Polling(0.05, 0.05)}])
+def test_a_chain_without_the_stream_is_polled_for_those_who_watch(given):
     with DevnetServer() as chain:
-        now, woken = [0.0], threading.Event()
-        rpc = SharedRpc(chain.url, lambda: now[0], may_feed=True)
-        rpc.watch(0, 1, woken.set)
+        rpc, woken = SharedRpc(chain.url, **given), threading.Event()
+        chain.chain.mine()
+        assert rpc.watch(0, 1, woken.set)
         assert woken.wait(PATIENCE)
-        now[0] += 3600
-        assert not rpc.watch(0, 1, woken.set)
-        assert rpc.call(*LATEST)["number"] == "0x0"
+        rpc.close_feed()
+        assert not rpc.watch(1, 2, woken.set)
+        assert rpc.call(*LATEST)["number"] == "0x1"

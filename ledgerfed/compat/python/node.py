@@ -44,7 +44,11 @@ class _Port:
         return getattr(self._port, name)
 
 
-class _Transport(_Port):
+class _Broadcasting(_Port):
+    has_released_member = True
+
+
+class _Transport(_Broadcasting):
     has_twin = False
 
     def __init__(self, port: object, members: Callable[[], int]) -> None:
@@ -73,6 +77,8 @@ def _completed(ports: Ports, members: Callable[[], int]) -> Ports:
     added: dict[str, Any] = {}
     if not hasattr(ports.transport, "request_all"):
         added["transport"] = _Transport(ports.transport, members)
+    elif not hasattr(ports.transport, "has_released_member"):
+        added["transport"] = _Broadcasting(ports.transport)
     if not hasattr(ports.journal, "restored"):
         added["journal"] = _Journal(ports.journal)
     return replace(ports, **added)

@@ -28,6 +28,7 @@ from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import DRAFT, PROPOSAL, STUDIES, consortium_home, study_folders
+from ledgerfed.store.wakeups import notify
 
 SIGNED: Final = "signed"
 """The folder in a study's with its answers, its start, and the marks HURRIED, CLOSED_HERE and ERASED."""
@@ -142,6 +143,7 @@ class StudyBook:
         folder = self.home / STUDIES / next(free, f"{name}-{digest}")
         draft.rename(folder)
         sync_directory(folder.parent)
+        notify(self.home)
         return self.record_in(folder)
 
     def add_answer(self, record: StudyRecord, signed: SignedAnswer) -> None:
@@ -221,3 +223,4 @@ def _checked_answer(data: bytes, signed: SignedProposal) -> SignedAnswer:
 def _add(record: StudyRecord, name: str, data: bytes) -> None:
     (record.folder / SIGNED).mkdir(exist_ok=True)
     write_whole(record.folder / SIGNED / name, data)
+    notify(record.folder)

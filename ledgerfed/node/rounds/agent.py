@@ -21,6 +21,7 @@ from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import Validators
 from ledgerfed.node.rounds.challenger import Challenger
 from ledgerfed.node.rounds.context import NodeContext, Ports
+from ledgerfed.node.rounds.lateness import Lateness
 from ledgerfed.node.rounds.messages import Statement
 from ledgerfed.node.rounds.privacy import ModeSteps, mode_of
 from ledgerfed.node.rounds.recovery import Recovery
@@ -89,6 +90,7 @@ class NodeAgent:
             awaited=self.task.awaited,
         )
         self._challenger = Challenger.of(node, self._validator)
+        self._lateness = Lateness(node.chain, node.inbox, node.reporter)
         self._declined_at = b""
         self.has_turn: Callable[[], bool] = lambda: True
         """Says whether the node may work on an update now, or lets another study go first."""
@@ -102,6 +104,11 @@ class NodeAgent:
         """The federation's state on the ledger, as of the last step."""
         return self.node.chain.view
 
+    @property
+    def is_light(self) -> bool:
+        """Whether this node is outside the committee, and hears only what it needs (`publishing`)."""
+        return self.node.chain.is_light(self.node.ports.transport)
+
     def step(self, last_round: int | None = None) -> bool:
         """Read ledger and messages, act until `last_round` is over, and return whether anything happened."""
         node = self.node
@@ -109,6 +116,7 @@ class NodeAgent:
         try:
             node.follow()
             node.listener.listen()
+            self._lateness.look()
             self.witnesses.listen()
             self._statements.listen()
             self.task.follow()
@@ -149,7 +157,12 @@ class NodeAgent:
         """Return the current round, its phase, whose parts in it have come, and why this node sits out."""
         view = self.view
         sits_out = self.node.reporter.sits_out
-        return {"round": view.round, "phase": int(view.phase), "heard": self.heard(), "sits_out": sits_out}
+        return {
+            "round": view.round,
+            "phase": int(view.phase),
+            "heard": self.heard(),
+            "sits_out": sits_out,
+        } | ({"is_light": True} if self.is_light else {})
 
     def heard(self) -> list[int]:
         """Return the members whose parts in the current phase have come here."""
@@ -166,6 +179,8 @@ class NodeAgent:
     def awaited(self) -> Collection[int]:
         """Return the members that have a part in the current phase: the drawn send, the committee signs."""
         view, pacing = self.view, self.task.pacing
+        if self.is_light:  # it does not hear whose parts have come
+            return ()
         if view.phase is Phase.SCORED:
             return view.active_validators
         if pacing is not None and pacing.course.is_known():
@@ -257,6 +272,8 @@ class NodeAgent:
         self._declined_at = b"" if parts else node.chain.view.opened_at
         if node.chain.is_validator:
             parts += (self._relayer.acknowledge, self._relayer.while_open)
+            if not node.ports.transport.has_released_member:
+                parts.append(self._relayer.call_light_members)
         self._take_parts(parts)
 
     def _train(self) -> None:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.replay import FederationState
 from ledgerfed.protocol.replay.words import NUMBERED, Names
+from ledgerfed.transport import InProcessTransport
 
 
 @dataclass(slots=True, eq=False)
@@ -28,6 +29,10 @@ class ChainView:
     def is_validator(self) -> bool:
         """Whether this node is on the committee and was not removed from it."""
         return self.index in self.view.active_validators
+
+    def is_light(self, transport: InProcessTransport) -> bool:
+        """Return whether this node is outside the committee, and gets only the messages that it needs."""
+        return self.index not in self.view.committee and not transport.has_released_member
 
     def rank(self, index: int | None = None) -> int:
         """Return the place of `index` (this node) in the order of turns; 0 is the relayer."""

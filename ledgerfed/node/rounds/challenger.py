@@ -4,7 +4,7 @@ Rules:
 - a proof is a signed statement that contradicts another one by the same key, the ledger, or arithmetic;
   suspicion alone is never sent;
 - every node that holds a proof may send it: committee members first, a block apart in the order of their
-  turns, so that usually one transaction is sent;
+  turns, so that usually one transaction is sent. Other members follow within half the challenge window;
 - nobody is accused twice, and a proof that the contract refuses is not sent again while the transcript
   stands: whatever becomes of a challenge, the node goes on with the round.
 """
@@ -110,11 +110,9 @@ class Challenger:
     def _is_my_turn(self, culprit: int) -> bool:
         """Return whether each node before this one has had a block to send the proof since it was found."""
         found = self._found.setdefault((culprit, self._chain.view.opened_at), self._chain.head)
-        before = (
-            self._chain.rank()
-            if self._chain.is_validator
-            else len(self._chain.config.committee) + self._chain.index
-        )
+        chain, config = self._chain, self._chain.config
+        latest = max(len(config.committee), config.windows.challenge // 2)
+        before = chain.rank() if chain.is_validator else min(len(config.committee) + chain.index, latest)
         return self._chain.head >= found + before
 
     def _proofs(self) -> Iterator[tuple[int, Challenge]]:

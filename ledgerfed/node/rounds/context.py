@@ -17,7 +17,7 @@ from ledgerfed.node.rounds.fetching import Fetcher
 from ledgerfed.node.rounds.history import History
 from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.node.rounds.listening import Listener
-from ledgerfed.node.rounds.messages import BLOB, HELD, TOPICS
+from ledgerfed.node.rounds.messages import BLOB, BLOBS, HELD, TOPICS
 from ledgerfed.node.rounds.publishing import Publisher
 from ledgerfed.node.rounds.reporting import Progress, Reporter
 from ledgerfed.node.rounds.signing import Signing
@@ -106,6 +106,7 @@ class NodeContext:
         for topic in TOPICS:
             transport.subscribe(topic, index)
         transport.serve(index, BLOB, self.fetcher.serve_blob)
+        transport.serve(index, BLOBS, self.fetcher.serve_blobs)
         transport.serve(index, HELD, self.listener.serve_held)
 
     def follow(self) -> None:

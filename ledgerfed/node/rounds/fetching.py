@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from io import BytesIO
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import RoundInput, needed_shards, scheme_of
 from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.rounds.archive import Archive
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.messages import ANYBODY, BLOB, SHORT_BYTES
+from ledgerfed.node.rounds.messages import ANYBODY, BATCH_BYTES, BLOB, BLOBS, SHORT_BYTES
 from ledgerfed.node.rounds.shards import Shards
 from ledgerfed.node.rounds.work import AtOnce, PendingError, Work
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -22,6 +24,7 @@ if TYPE_CHECKING:
 
 MAX_FETCHED_BYTES = 1 << 24
 """The longest document whose hash can stand on the ledger."""
+BATCH_SECONDS = 5.0
 MOST_KEPT, LONGEST_KEPT = 32, 1 << 18
 
 
@@ -89,6 +92,31 @@ class Fetcher:
             yield self.ask(first, BLOB, digest, at_most)
         for peer, answer in self._transport.request_all(BLOB, digest + ANYBODY, own):
             yield self.ask(peer, BLOB, digest, at_most) if answer == digest else answer
+
+    def prefetch(self, digests: Iterable[bytes]) -> None:
+        """Ask one validator for those of many documents that are not here, in one request of low priority."""
+        wanted, own = {digest for digest in digests if not self._blobs.has(digest)}, self._chain.index
+        validators = [index for index in self._chain.view.active_validators if index != own]
+        if len(wanted) < 2 or not validators:
+            return
+        try:
+            peer, question = validators[own % len(validators)], b"".join(sorted(wanted))
+            answer = BytesIO(self._transport.request_bulk(peer, BLOBS, question, own, BATCH_SECONDS))
+        except LedgerFedError:  # `fetch` asks for each, and says what is missing
+            return
+        while data := answer.read(int.from_bytes(answer.read(4), "big")):
+            if keccak(data) in wanted:
+                self._blobs.put(data)
+
+    def serve_blobs(self, _sender: int, question: bytes) -> bytes:
+        """Return the answer to a `blobs` request (`node.rounds.messages`)."""
+        answer = bytearray()
+        for at in range(0, min(len(question), 32 * self._chain.config.capacity), 32):
+            with suppress(LedgerFedError):
+                if len(answer) + (self._blobs.size(digest := question[at : at + 32]) or 0) < BATCH_BYTES:
+                    data = self._blobs.get(digest)
+                    answer += len(data).to_bytes(4, "big") + data
+        return bytes(answer)
 
     def ask(self, peer: int, protocol: str, data: bytes, at_most: int) -> bytes:
         """Return a peer's answer; nothing if the request fails or the answer exceeds `at_most` bytes."""

@@ -105,6 +105,8 @@ class Listener:
             if answer:
                 with suppress(InvalidValueError):
                     self._inbox.notebook.merge(read_evidence(answer), peer)
+            if chain.is_light(self._transport) and self._inbox.notebook.sealed is not None:
+                return
 
     def serve_held(self, _sender: int, opened_at: bytes) -> bytes:
         """Return this node's evidence of the round; nothing before the leaves are sealed."""

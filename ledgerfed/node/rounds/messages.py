@@ -7,6 +7,8 @@ Rules:
 - documents, and payloads that a node has missed, are requested by hash (`blob`); the answer is the bytes or
   nothing. With ANYBODY after the hash the request goes to all peers at once: a peer that has more than
   SHORT_BYTES answers with the hash alone, and one such peer is then asked for the bytes;
+- a `blobs` request is many hashes. The answer has the bytes of those that the peer holds, each after its
+  length in four bytes, up to BATCH_BYTES;
 - a `word` request holds the ledger's transcript as the asker sees it. A peer that sees the same transcript
   answers with what it knows that the asker has signed in this round: a fragment, then receipts and
   certificates, one a line;
@@ -47,6 +49,7 @@ PACE, ATTENDANCE, REFIT = f"{ASIDE}pace", f"{ASIDE}attendance", f"{ASIDE}refit"
 WELCOME = f"{ASIDE}welcome"
 BLOB, WORD, HELD = "blob", "word", "held"
 SHARE, VOTE, PART = "share", "vote", "part"
+BLOBS, BATCH_BYTES = "blobs", 1 << 21
 ANYBODY = b"?"
 SHORT_BYTES = 2048
 

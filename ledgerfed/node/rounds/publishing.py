@@ -8,6 +8,12 @@ Links lose messages only when they break, so a repeat is the exception. Rules:
   is repeated every quarter of the commit window;
 - a peer that has started gets the messages of the phase at once, and alone;
 - a payload is never repeated: its opening names its hash, and who lacks it fetches it.
+
+A member outside the committee is *light*, unless a node of an earlier release is present:
+- messages go to the committee, and a receipt also to the member that it is for;
+- all get the validators' leaves, which call a round, and the sealed set, though not its repeats. All get what
+  validators have settled, members' statements and paces, and the leaves of a round that stalls;
+- a light member hears no news of a round, so its repeats wait for the three sixteenths.
 """
 
 from __future__ import annotations
@@ -18,7 +24,7 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.inbox import Inbox
-from ledgerfed.node.rounds.messages import EVIDENCE, PROPOSAL
+from ledgerfed.node.rounds.messages import EVIDENCE, PACE, PROPOSAL, SETTLED, STATEMENT
 from ledgerfed.node.rounds.reporting import Reporter
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, to_hex
@@ -28,6 +34,8 @@ if TYPE_CHECKING:
 
 LEAF = "leaf"
 """The key of a node's own leaf."""
+SEALED_SET, CALL = "sealed set", "call"
+_FOR_ALL: Final = (SETTLED, STATEMENT, PACE)
 PARTS: Final = 16
 MOST_PUT_OFF: Final = 3
 
@@ -64,10 +72,13 @@ class Publisher:
         sent = self._published.get(key)
         return sent is None or bool(sent.owed) or self._is_overdue(key, sent)
 
-    def publish_with_backoff(self, topic: str, key: str, data: bytes, first_to: int | None = None) -> bool:
+    def publish_with_backoff(
+        self, topic: str, key: str, data: bytes, first_to: int | None = None, about: int | None = None
+    ) -> bool:
         """Publish `data` if it is due; return whether it was the first time.
 
-        If only one member needs it at once, the first time it goes to that one, `first_to`.
+        If only one member needs it at once, the first time it goes to that one, `first_to`. The member that
+        it is `about` gets it, even if it is light.
         """
         if not self.is_due(key):
             return False
@@ -80,11 +91,14 @@ class Publisher:
         else:
             self._note(key, self._first_pause(), MOST_PUT_OFF)
             receivers = frozenset({first_to}) if sent is None and first_to is not None else None
-        if receivers is None:
-            self._transport.publish(topic, chain.index, data)
-        for receiver in sorted(receivers or ()):
-            if receiver != chain.index:
+        audience = self._audience(topic, key, about, is_repeat=sent is not None and receivers is None)
+        if receivers is not None:
+            for receiver in sorted((receivers & (audience or receivers)) - {chain.index}):
                 self._transport.send(topic, chain.index, receiver, data)
+        elif audience is None:
+            self._transport.publish(topic, chain.index, data)
+        else:
+            self._transport.publish_to(topic, chain.index, audience, data)
         return sent is None
 
     def publish_once(self, topic: str, key: str, data: bytes) -> None:
@@ -140,6 +154,20 @@ class Publisher:
         self._started -= self._served
         self._served = set()
 
+    def _audience(self, topic: str, key: str, about: int | None, *, is_repeat: bool) -> frozenset[int] | None:
+        """Return the members that get a message; None for all."""
+        view = self._chain.view
+        if self._transport.has_released_member or topic in _FOR_ALL or key.startswith(CALL):
+            return None
+        if self._chain.index in view.committee and (key == LEAF or (key == SEALED_SET and not is_repeat)):
+            return None
+        audience = frozenset(view.committee if about is None else (*view.committee, about))
+        return None if len(audience) >= len(view.members) else audience
+
+    def has_stalled(self) -> bool:
+        """Return whether nothing new of the round has come for as long as a first repeat waits."""
+        return self._chain.head >= self._news_in + self._first_pause()
+
     def _first_pause(self) -> int:
         windows = self._chain.config.windows
         return max(1, min(windows.commit, windows.score, windows.certify) // PARTS)
@@ -154,7 +182,9 @@ class Publisher:
 
     def _is_overdue(self, key: str, sent: _Sent) -> bool:
         chain, since = self._chain, max(sent.block, self._news_in)
-        if key == LEAF:
+        if chain.is_light(self._transport):
+            since = sent.latest
+        elif key == LEAF:
             receipted = {index for _, index in self._inbox.notebook.receipts}
             since = since if receipted and chain.index not in receipted else sent.latest
         return chain.head >= min(since + sent.pause, sent.latest)

@@ -26,9 +26,10 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.node.rounds.archive import Archive
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.inbox import Inbox
@@ -183,14 +184,15 @@ class Recovery:
         """Ask all others what this key has signed; return whether enough validators have answered."""
         question, others = self._chain.view.transcript, len(self._chain.view.members) - 1
         pause = min(4 * (others // CROWD), self._chain.config.windows.commit // PARTS_OF_A_WINDOW)
+        pause *= not self._chain.is_light(self._transport)
         if self._asked_in is not None and 0 <= self._chain.head - self._last_asked_in < pause:
             return False
         self._last_asked_in = self._chain.head
-        answered = {
-            peer
-            for peer, answer in self._transport.request_all(WORD, question, self._chain.index)
-            if self._take(peer, answer)
-        }
+        answered: set[int] = set()
+        for peer, answer in self._answers(question):
+            answered |= {peer} if self._take(peer, answer) else set()
+            if not self._witnesses.missing(answered):
+                break
         missing = self._witnesses.missing(answered)
         if not missing:
             self._asked_in = None
@@ -206,6 +208,19 @@ class Recovery:
         if self._chain.head > self._asked_in + self._chain.config.windows.commit // 4:
             self._witnesses.warn("this node signs nothing")
         return False
+
+    def _answers(self, question: bytes) -> Iterator[tuple[int, bytes]]:
+        """Yield the peers' answers. A light member needs nothing of its kind, and asks validators in turn."""
+        chain = self._chain
+        if not chain.is_light(self._transport) or not (
+            chain.view.epoch.number == 0 or self._witnesses.confirm_epoch()
+        ):
+            yield from self._transport.request_all(WORD, question, chain.index)
+            return
+        for peer in chain.view.turns:
+            with suppress(LedgerFedError):  # it is away, and the next one is asked
+                if answer := self._transport.request(peer, WORD, question, chain.index):
+                    yield peer, answer
 
     def _take(self, peer: int, answer: bytes) -> bool:
         """Add a peer's answer to the notebook; return whether it is valid."""

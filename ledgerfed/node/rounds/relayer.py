@@ -21,9 +21,9 @@ from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.evidence_pool import UNSIGNED, Notebook
 from ledgerfed.node.rounds.inbox import Inbox, read_evidence
 from ledgerfed.node.rounds.listening import Listener
-from ledgerfed.node.rounds.messages import RECEIPT, Statement
+from ledgerfed.node.rounds.messages import EVIDENCE, RECEIPT, Statement
 from ledgerfed.node.rounds.privacy import mode_of
-from ledgerfed.node.rounds.publishing import Publisher
+from ledgerfed.node.rounds.publishing import CALL, SEALED_SET, Publisher
 from ledgerfed.node.rounds.reporting import Reporter
 from ledgerfed.node.rounds.signing import Signing
 from ledgerfed.node.rounds.timing import Timing
@@ -124,6 +124,15 @@ class Relayer:
             for leaf in self._inbox.notebook.sealable():
                 self._receipt(leaf)
 
+    def call_light_members(self) -> None:
+        """Show all members the leaves of a round that stalls: light ones have seen only the validators'."""
+        notebook, committee = self._inbox.notebook, self._chain.view.committee
+        leaves = notebook.sealable()
+        is_unseen = any(leaf.index not in committee for leaf in leaves)
+        if is_unseen and self._chain.rank() == 0 and self._publisher.has_stalled():
+            fragment = notebook.fragment(leaves=leaves).to_bytes()
+            self._publisher.publish_with_backoff(EVIDENCE, f"{CALL} of {len(leaves)}", fragment)
+
     def while_open(self) -> None:
         """Seal the leaves once every member's has arrived or the time to wait is over."""
         view = self._chain.view
@@ -138,7 +147,7 @@ class Relayer:
         if not self._are_all_in({leaf.index for leaf in leaves}, is_patient=patient):
             return
         fragment = read_evidence(self._signing.remembered(SEAL, view.opened_at, self._all_leaves))
-        self._show(SEAL, view.opened_at, "sealed set")
+        self._show(SEAL, view.opened_at, SEALED_SET)
         self._reporter.sent("seal", self._seal(fragment))
 
     def _are_all_in(self, committed: set[int], *, is_patient: bool) -> bool:
@@ -179,7 +188,7 @@ class Relayer:
     def while_sealed(self) -> None:
         """Send peers the sealed leaves; anchor the score commitments once all came or time is up."""
         view = self._chain.view
-        self._show(SEAL, view.opened_at, "sealed set")
+        self._show(SEAL, view.opened_at, SEALED_SET)
         if not self._timing.may_relay():
             return
         anchorable = self._inbox.notebook.anchorable()
@@ -216,7 +225,7 @@ class Relayer:
 
     def while_scored(self) -> None:
         """Publish the sealed leaves and anchored commitments; propose evidence; send the certificate."""
-        self._show(SEAL, self._chain.view.opened_at, "sealed set")
+        self._show(SEAL, self._chain.view.opened_at, SEALED_SET)
         self._show(ANCHOR, self._chain.view.sealed_transcript, "anchored set")
         if self._timing.may_propose():
             self._propose()
@@ -233,7 +242,9 @@ class Relayer:
             Statement(view.round, self._chain.index, leaf.index, leaf.leaf, UNSIGNED)
         )
         self._inbox.notebook.take_receipt(receipt)
-        self._publisher.publish_with_backoff(RECEIPT, f"receipt {leaf.index}", receipt.to_bytes())
+        self._publisher.publish_with_backoff(
+            RECEIPT, f"receipt {leaf.index}", receipt.to_bytes(), about=leaf.index
+        )
 
     def _all_leaves(self) -> bytes:
         """Return all acknowledged leaves, and the others that can be sealed, as one fragment."""

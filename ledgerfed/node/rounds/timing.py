@@ -6,9 +6,14 @@ the other, so that none of them can stall a round. In an idle round the turn goe
 
 from __future__ import annotations
 
+from typing import Final
+
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.inbox import Inbox
 from ledgerfed.protocol.transcript import Phase
+
+SPARE: Final = 8
+"""Validators stop waiting for updates when this part of the window is left."""
 
 
 class Timing:
@@ -62,7 +67,8 @@ class Timing:
         `ahead`: whether that will still hold so many blocks later. A node that joined the phase late waits as
         much longer, but at most half a window: what it waits for must reach the ledger in time. With `spare`
         it waits as much longer as a quorum of validators was late, until one block and 1/`spare` of the
-        window are left. In an idle round the wait begins when the node first asks.
+        window are left; for a fixed roster, of which no member can be left out, it waits until then anyway.
+        In an idle round the wait begins when the node first asks.
         """
         chain = self._chain
         scored = chain.view.phase is Phase.SCORED
@@ -73,6 +79,8 @@ class Timing:
             over = late + patience
         elif spare is None:
             over = min(max(0, late), window // 2) + patience
+        elif chain.config.roster and spare == SPARE:
+            over = window - 1 - window // spare
         else:
             over = min(max(0, late, self.quorum_since - begun) + patience, window - 1 - window // spare)
         return chain.head + ahead < begun + over

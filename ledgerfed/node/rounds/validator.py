@@ -37,7 +37,7 @@ from ledgerfed.node.rounds.publishing import Publisher
 from ledgerfed.node.rounds.reporting import Reporter
 from ledgerfed.node.rounds.signing import Signing
 from ledgerfed.node.rounds.task import NodeTask
-from ledgerfed.node.rounds.timing import Timing
+from ledgerfed.node.rounds.timing import SPARE, Timing
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import to_hex
@@ -165,7 +165,7 @@ class Validator:
         if self._pacing is not None:
             return self._pacing.awaits_updates(self._held())
         due = self._inbox.notebook.effective_leaves()
-        return self._timing.should_wait(spare=8) and len(self._held()) < len(due)
+        return self._timing.should_wait(spare=SPARE) and len(self._held()) < len(due)
 
     def _held(self) -> frozenset[int]:
         openings = self._inbox.notebook.openings

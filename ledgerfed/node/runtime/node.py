@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+import threading
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
@@ -11,6 +11,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ChainUnreachableError, LedgerFedError
 from ledgerfed.ledger.anchors import AnchorChain
+from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.keys import require_key_fits_chain
 from ledgerfed.ledger.rpc import pausing_by
 from ledgerfed.membership.endpoint_note import FILE as NOTE
@@ -21,6 +22,7 @@ from ledgerfed.membership.federation_file import (
 )
 from ledgerfed.membership.secure_settings import refusal_of_open
 from ledgerfed.node.rounds.anchoring import Anchoring
+from ledgerfed.node.rounds.step_schedule import hurried_pause
 from ledgerfed.node.runtime.chain.access import ChainAccess
 from ledgerfed.node.runtime.chain.waiver_links import wants_full_windows
 from ledgerfed.node.runtime.control import Announce, Control, Stopped
@@ -38,6 +40,8 @@ from ledgerfed.node.runtime.studies.runner import StudyRunner
 from ledgerfed.released import keep_released
 from ledgerfed.store import open_store
 from ledgerfed.store.study_folders import study_folders
+from ledgerfed.store.wakeups import notify
+from ledgerfed.transport.crowd import new_session
 from ledgerfed.transport.peer import Peer
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
@@ -71,6 +75,7 @@ def run_node(
         )
         stack.enter_context(task)
         stack.enter_context(control.running(control.stop))
+        stack.enter_context(_waking_when_stopped(home, control.stop))
         stack.enter_context(pausing_by(control.pause))
         access = chain or stack.enter_context(ChainAccess(home, control))
         stack.enter_context(condition)
@@ -123,6 +128,7 @@ class _NodeProcess:
                 duties=duties,
                 on_failure=self._failed,
                 waiver_seat=waiver_seat,
+                ask_for_blocks=partial(self.chain.keep_awake, links),
             )
             are_over = rounds.play(LINGER_SECONDS)
             links.require_sound()
@@ -136,7 +142,8 @@ class _NodeProcess:
         roster = Roster(self.home, setup, self.run)
         store = stack.enter_context(open_store(self.home))
         require_same_federation(self.home, store, setup.file)
-        setup = replace(setup, rpc=stack.enter_context(self.chain.reached(setup)))
+        polling = Polling(self.run.poll, hurried_pause(setup.file.config, self.run.poll))
+        setup = replace(setup, rpc=stack.enter_context(self.chain.reached(setup, polling)))
         ledger = ledger_of(setup, self.run, self.control, store.outbox, self.chain.rpc)
         index, peers = roster.seat(ledger, store)
         ledger.reconcile(setup.signer.address)
@@ -160,13 +167,31 @@ class _NodeProcess:
             self.chain.while_away()
 
 
+@contextmanager
+def _waking_when_stopped(home: Path, stop: threading.Event) -> Iterator[None]:
+    """Wake the node's threads once `stop` is set. A signal handler could not: that takes their locks."""
+    over = threading.Event()
+
+    def pass_on() -> None:
+        while not over.is_set():
+            if stop.wait(60):
+                notify(home)
+                return
+
+    threading.Thread(target=pass_on, name="stop", daemon=True).start()
+    try:
+        yield
+    finally:
+        over.set()
+
+
 def _transport(setup: NodeSetup, index: int, peers: Sequence[Peer]) -> ZenohTransport:
     return ZenohTransport(
         federation=setup.file.federation,
         index=index,
         signer=setup.signer,
         peers=peers,
-        session=os.urandom(32),
+        session=new_session(),
         url=setup.url,
         bind=setup.bind,
         links=setup.links,

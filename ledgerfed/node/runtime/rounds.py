@@ -17,8 +17,11 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.node.rounds import NodeAgent, NodeService, Ports
-from ledgerfed.node.rounds.poll_schedule import PollSchedule, hurried_pause
 from ledgerfed.node.rounds.privacy import mode_of
+from ledgerfed.node.rounds.service import missing_rounds
+from ledgerfed.node.rounds.step_schedule import StepSchedule, hurried_pause
+from ledgerfed.node.runtime.chain.block_counting import BlockRequests
+from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS
 from ledgerfed.node.runtime.chain.waiving import WaiverSeat
 from ledgerfed.node.runtime.control import Control
 from ledgerfed.node.runtime.members.roster import Roster
@@ -33,6 +36,7 @@ from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.store import Outbox, Store
 from ledgerfed.store.kept_history import KeptHistory
 from ledgerfed.store.moved_rounds import read_moved
+from ledgerfed.store.wakeups import watching
 from ledgerfed.transport.node_transport import NodeTransport
 
 
@@ -55,8 +59,9 @@ class Rounds:
     """Makes an agent for the member's `task`, or for its stand-in, and runs it.
 
     After each of its steps come those of the `chain_duty`, the roster and the `duties`. `on_failure` gets
-    each error that is waited out. What `is_study` rests while nothing happens, and raises NoMemberError when
-    the member is removed. The `waiver_seat` learns after each step which blocks the agent can spare.
+    each error that is waited out. What `is_study` raises NoMemberError when the member is removed. The
+    `waiver_seat` learns after each step which blocks the agent can spare, and `ask_for_blocks` ends the
+    embedded chain's rest.
     """
 
     connected: Connected
@@ -66,6 +71,7 @@ class Rounds:
     on_failure: Callable[[LedgerFedError], None]
     is_study: bool = False
     waiver_seat: WaiverSeat | None = None
+    ask_for_blocks: Callable[[], None] = lambda: None
     _has_started: bool = False
 
     def play(self, linger: float = 0.0) -> bool:
@@ -83,6 +89,8 @@ class Rounds:
         with ExitStack() as stack:
             running, seat = self._seat(roster)
             stack.callback(running.agent.task.close)  # work beside the agent ends before links and store do
+            if not self.is_study:  # the runner wakes a study when its own files change
+                stack.enter_context(watching(given.home, partial(given.transport.wake, given.index)))
             if self.waiver_seat is not None:
                 stack.callback(self.waiver_seat.forget)
             duties = (self.chain_duty, roster.duty, *self.duties)
@@ -147,11 +155,16 @@ class Rounds:
         """Return what runs the agent, and takes the duties' `steps` after each of its own."""
         agent, transport, poll = running.agent, running.transport, running.run.poll
 
+        schedule = StepSchedule(agent, poll, agent.task.has_changed)
+        requests = BlockRequests(self.ask_for_blocks)
+
         def after_step() -> None:
             for step in steps:
                 step()
             if recorder is not None:
                 recorder.look(agent)
+            has_more = schedule.has_unsent_data or roster.is_voting or bool(missing_rounds(agent))
+            requests.look(agent, has_more=has_more)
             if transport.trouble is not None:
                 running.control.stop.set()
 
@@ -163,7 +176,8 @@ class Rounds:
             on_members=roster.on_members,
             on_look=after_step,
             on_failure=self.on_failure,
-            looks=PollSchedule(agent, poll, agent.task.has_changed, may_rest=self.is_study),
+            looks=schedule,
+            may_rest=running.setup.file.federation.chain_id in BLOCK_SECONDS,
             fatal=(NoMemberError,) if self.is_study else (),
             moved=partial(_last_moved, running),
         )

@@ -36,6 +36,7 @@ def test_a_chain_that_answers_without_new_blocks_is_away_after_its_patience(
     pace: int, is_embedded: bool, patience: int
 ) -> None:
     watch, clock = watched(pace, is_embedded=is_embedded)
+    watch.expects("a round", blocks=True)
     clock.now += pace
     assert not watch.is_due()
     clock.now += patience - pace
@@ -72,3 +73,12 @@ def test_the_watch_finds_out_by_itself_that_a_chain_hangs(monkeypatch: pytest.Mo
         with watch.running():
             until(lambda: watch.sight().is_away)
         assert str(silent.getsockname()[1]) in watch.sight().error
+
+
+def test_an_embedded_chain_at_rest_is_away_only_if_it_stops_answering() -> None:
+    watch, clock = watched(1, is_embedded=True)
+    clock.now += 3600
+    watch.saw(4)
+    assert not watch.sight().is_away
+    clock.now += 21
+    assert watch.sight().is_away

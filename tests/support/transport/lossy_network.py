@@ -36,9 +36,12 @@ class LossyTransport(InProcessTransport):
         self._looks: dict[tuple[str, int], int] = defaultdict(int)
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
+        self.publish_to(topic, sender, self._listeners(topic, sender), data)
+
+    def publish_to(self, topic, sender, receivers, data):
         message = Message(topic, sender, data)
         with self._lock:
-            for receiver in self._listeners(topic, sender):
+            for receiver in (peer for peer in self._listeners(topic, sender) if peer in receivers):
                 for delay in self.fault(message, receiver):
                     due = self._looks[topic, receiver] + delay
                     heapq.heappush(self._under_way[topic, receiver], (due, next(self._numbers), message))

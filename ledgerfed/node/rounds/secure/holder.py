@@ -58,7 +58,15 @@ class Holder:
         self._received: _Received | None = None
 
     def collect(self) -> bool:
-        """Ask for the missing shares of opened entries, once a block; return whether all are here."""
+        """Ask for the missing shares of opened entries, once a block; return whether all are here.
+
+        A request goes to all members, so it first waits an eighth of the window for the other openings.
+        """
+        notebook = self._node.inbox.notebook
+        if len(notebook.openings) < len(notebook.effective_leaves()) and self._node.timing.should_wait(
+            eighths=1
+        ):
+            return False
         batch = self._batches.current()
         received = self._inbox()
         if (wanted := self._missing(batch)) and received.asked != (wanted, self._chain.head):
@@ -68,6 +76,8 @@ class Holder:
                     with suppress(InvalidValueError):  # as if none had come: the entry gets no receipt
                         seat = batch.seat(self._chain.index)
                         received.shares[member] = received.key.open(batch.terms, member, seat, letter)
+                if received.shares.keys() >= {*wanted}:  # a member that hangs holds no request up
+                    break
         return not self._missing(batch)
 
     def receipts(self, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:

@@ -17,6 +17,7 @@ from ledgerfed.node.rounds.secure.holder import Holder
 from ledgerfed.node.rounds.secure.opener import Opener
 from ledgerfed.node.rounds.secure.spending import Spendings
 from ledgerfed.node.rounds.task import NodeTask, Summands
+from ledgerfed.node.rounds.timing import SPARE
 from ledgerfed.node.rounds.validator import SCORES
 from ledgerfed.node.training.spent import Span, Spent
 from ledgerfed.node.training.sum_task import SumStart, in_doubt
@@ -104,7 +105,7 @@ class NodeSums(NodeTask, ModeSteps):
         """Fetch shares; return whether all are here, or the time to wait for them is over."""
         if self._node.signing.recalled(SCORES, self._chain.view.sealed_transcript) is not None:
             return True
-        return self.holder.collect() or not self._node.timing.should_wait(spare=8)
+        return self.holder.collect() or not self._node.timing.should_wait(spare=SPARE)
 
     def news(self) -> object | None:
         return self._batches.current().name if self._is_due() else None

@@ -9,7 +9,6 @@ Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.vo
 
 from __future__ import annotations
 
-import os
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -20,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, Self
 
 from ledgerfed.errors import ChainAwayError, LedgerFedError, shown_url
+from ledgerfed.ledger.block_feed import Polling
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.shared_rpc import SharedRpc
@@ -63,6 +63,7 @@ from ledgerfed.store.chain_place import (
     remember_chain,
 )
 from ledgerfed.transport import Links
+from ledgerfed.transport.crowd import new_session
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.tunnel.session import last_failure
 from ledgerfed.transport.zenoh_transport import ZenohTransport
@@ -130,15 +131,18 @@ class ChainAccess:
         return hosting.own_url, hosting.url
 
     @contextmanager
-    def reached(self, setup: NodeSetup) -> Iterator[str]:
+    def reached(self, setup: NodeSetup, polling: Polling | None = None) -> Iterator[str]:
         """Yield the chain's endpoints once one of them answers.
 
         The node's one port is open from before then: the others may have to meet there to bring it back.
         """
         port = opened_port(self._home, setup.signer, setup.url, "give another --listen, or --bind")
         with port, self._awaited(setup) as url:
-            self._rpc = None if self._place is None else SharedRpc(url, may_feed=True)
-            yield url
+            self._rpc = SharedRpc(url, may_feed=self._place is not None, polling=polling)
+            try:
+                yield url
+            finally:
+                self._rpc.close_feed()
 
     @property
     def rpc(self) -> SharedRpc | None:
@@ -187,7 +191,7 @@ class ChainAccess:
                 self._follower = copy
                 self.keep_blocks(agent.view.block)
             if hosting is not None:
-                hosting.look(agent)
+                hosting.look(agent, has_released_member=running.transport.has_released_member)
             self._follow_moves(away=False)
 
         try:
@@ -371,7 +375,7 @@ class _Meeting:
             index=self._index,
             signer=signer,
             peers=file.members,
-            session=os.urandom(32),
+            session=new_session(),
             url=setup.url,
             bind=setup.bind,
             links=setup.links,

@@ -15,6 +15,7 @@ from ledgerfed.node.rounds import NodeAgent
 from ledgerfed.node.runtime.chain.block_counting import BlockCounting
 from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID, label
 from ledgerfed.node.runtime.chain.skipping import Skipping
+from ledgerfed.node.runtime.chain.tempo import ChainTempo
 from ledgerfed.node.runtime.own_port import opened_port
 from ledgerfed.node.runtime.storage.directory import bound, founded
 from ledgerfed.protocol.change import VACANT
@@ -26,8 +27,6 @@ from ledgerfed.transport.tunnel.address import CHAIN, is_one_port
 from ledgerfed.transport.tunnel.services import LOOPBACK, Service, offering, open_pins
 from ledgerfed.transport.web_server import listen
 
-IDLE_SECONDS: Final = 15.0
-"""Between two blocks of a chain that rests."""
 AWAKE_BLOCKS: Final = 320
 """After a transaction, before a chain of the new kind rests: two windows of the default length."""
 STUDY_BLOCKS: Final = 80
@@ -59,13 +58,14 @@ class Hosting:
         self._senders = {self._address, *(peer.address for peer in (file.members if file else ()))}
         self._present = frozenset[bytes]()
         self._counting = BlockCounting()
+        self._tempo = ChainTempo(BLOCK_SECONDS[chain_id], len(self._senders))
         self._server = DevnetServer(
             home / OWN_CHAIN,
             host=local,
             port=int(port),
             chain_id=chain_id,
             block_time=BLOCK_SECONDS[chain_id],
-            idle_time=IDLE_SECONDS,
+            tempo=self._tempo,
             clock=lambda: int(time.time()),
             guarded=True,
             durable=True,
@@ -124,12 +124,16 @@ class Hosting:
         """Return up to `count` blocks from number `first` on."""
         return [*map(self._server.chain.raw_block, range(first, min(first + count, len(self))))]
 
-    def look(self, agent: NodeAgent) -> None:
+    def look(self, agent: NodeAgent, *, has_released_member: bool = True) -> None:
         """Let the present members send, and keep the chain awake while some of them count blocks."""
         view = agent.view
         coming = () if view.next_epoch is None else view.next_epoch.addresses
         self._senders = {self._address, *view.members, *coming, view.owner, view.successor}
         self._present = frozenset(view.members) - {VACANT}
+        tempo, now = self._tempo, (len(self._present), has_released_member)
+        if now != (tempo.members, tempo.has_released_member):
+            tempo.members, tempo.has_released_member = now
+            self._server.reconsider_tempo()
         if self._counting.goes_on(agent):
             self._server.stay_awake(view.window)
 

@@ -350,7 +350,8 @@ class ChainNotes:
         if note.place.number or longest < LONGEST_PAUSE:
             self._pause = min(self._pause, longest)
         is_due = self._pause <= longest and time.monotonic() - self._told_at >= self._crowd * self._pause
-        if is_due or note != self._told:
+        is_as_founded = not (away or note.vote or note.place.number or self._told)
+        if (is_due or note != self._told) and not (is_as_founded and self._transport.crowd_factor > 1):
             self._pause = 2 * self._pause if note == self._told else SHORTEST_PAUSE
             self._told, self._told_at = note, time.monotonic()
             self._transport.publish(TOPIC, self._index, note.to_bytes())

@@ -6,7 +6,6 @@ replaced in one step, once all blocks are there.
 
 from __future__ import annotations
 
-import os
 import shutil
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -52,6 +51,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.store.block_copy import BlockCopy
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN, WAIVER
 from ledgerfed.transport import Links
+from ledgerfed.transport.crowd import new_session
 from ledgerfed.transport.peer import peer_url
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
@@ -132,7 +132,7 @@ def bring_back(
         index=index,
         signer=signer,
         peers=file.members,
-        session=os.urandom(32),
+        session=new_session(),
         url=address and peer_url(address),
         bind=address and listening(address.split("://")[-1]),
         links=links,

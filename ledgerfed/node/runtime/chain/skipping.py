@@ -3,8 +3,8 @@
 Rules:
 - all present members of the consortium count, whatever their studies. One that is away, silent or of an
   earlier release has not waived;
-- a waiver counts for VALID_SECONDS, while the blocks that it names are on the chain, and none of its
-  contracts has had an event since;
+- a waiver counts for VALID_SECONDS, longer in a crowd, while the blocks that it names are on the chain, and
+  none of its contracts has had an event since;
 - nothing is skipped while a transaction waits: it may be an objection;
 - each skip needs an event since the last, so no member can have blocks made without end.
 
@@ -24,6 +24,7 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.settings import DEEPEST_FORK
 from ledgerfed.node.runtime.chain.waiver import VALID_SECONDS, Seen, Waiver
 from ledgerfed.protocol.quorum import at_least
+from ledgerfed.transport.crowd import crowd_factor
 
 Ask = Callable[[int], Iterable[tuple[bytes, Waiver]]]
 """Asks all members for a waiver up to a block; yields the addresses of those that give one, with it."""
@@ -80,8 +81,8 @@ class Skipping:
 
     def _present(self) -> dict[bytes, Waiver]:
         now, members = self._clock(), self._members()
-        kept = self._waivers.items()
-        return {key: waiver for key, (waiver, at) in kept if key in members and now - at < VALID_SECONDS}
+        kept, valid = self._waivers.items(), VALID_SECONDS * crowd_factor(len(members))
+        return {key: waiver for key, (waiver, at) in kept if key in members and now - at < valid}
 
     def _is_ahead(self, until: int) -> bool:
         return (

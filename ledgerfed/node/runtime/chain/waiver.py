@@ -3,7 +3,8 @@
 Blocks are the clock of all contracts, so a waiver speaks for each contract that the node follows. Rules:
 - a force window can be spared once the node has checked the sealed set and found its leaf in it;
 - a challenge window can be spared once the node has checked the certificate, enough members have committed
-  for the next seal, and the node has committed too or takes no part;
+  for the next seal, and the node has committed too or takes no part. A light member leaves the count
+  of the others to the validators;
 - a contract without a round needs no time once its commit window is over, unless members count blocks or this
   one is training;
 - nothing is spared while the node holds a proof, recovers its journal, or an epoch is announced.
@@ -76,7 +77,10 @@ def spare_until(agent: NodeAgent, *, counts_blocks: bool) -> int:
         return view.end if notebook.sealed is not None and agent.only_awaits_end() else 0
     if agent.owes_leaf():
         return 0
-    if agent.only_awaits_end() and view.epoch.enough_updates.is_met(notebook.leaves):
+    if agent.only_awaits_end() and (
+        view.epoch.enough_updates.is_met(notebook.leaves)
+        or (agent.is_light and node.index in notebook.leaves)
+    ):
         return view.end
     has_no_deadline = view.is_idle(view.block) or not node.chain.config.has_rounds
     return ANY_BLOCK if has_no_deadline and not counts_blocks else 0

@@ -14,6 +14,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.chain.waiver import WAIVE, WAIVES, Waiver
 from ledgerfed.node.runtime.chain.waiving import Waiving
+from ledgerfed.transport.crowd import crowd_factor
 from ledgerfed.transport.node_transport import NodeTransport
 
 if TYPE_CHECKING:
@@ -41,6 +42,7 @@ def exchanging(
 
     def send(data: bytes) -> None:
         seats = [peer.address for peer in links.peers]
+        waiving.crowd_factor = crowd_factor(len(seats))
         if skipping is not None:
             take(index, data)
         elif host in seats:
@@ -62,6 +64,7 @@ def exchanging(
                 yield links.peers[member].address, Waiver.from_bytes(answer)
 
     def answer(sender: int, question: bytes) -> bytes:
+        waiving.crowd_factor = crowd_factor(len(links.peers))
         return waiving.answer(sender, question) if links.peers[sender].address == host else b""
 
     links.serve(index, WAIVE, take)

@@ -63,6 +63,8 @@ class Waiving:
         self._said: object = None
         self._told_until, self._told_at = 0, -inf
         self._is_due = threading.Event()
+        self.crowd_factor = 1.0
+        """By how much longer the host keeps a waiver than VALID_SECONDS."""
 
     @contextmanager
     def seat(self) -> Iterator[WaiverSeat]:
@@ -132,7 +134,7 @@ class Waiving:
         if until:
             return self._saying() != self._said
         newest = max((spare.seen.number for spare in self._known()), default=0)
-        return newest < self._told_until and self._clock() - self._told_at < VALID_SECONDS
+        return newest < self._told_until and self._clock() - self._told_at < VALID_SECONDS * self.crowd_factor
 
     def _waiver(self, until: int) -> Waiver:
         self._serial += 1

@@ -5,7 +5,8 @@ Rules:
   block is overdue, so it costs nothing while the chain works, and takes no busy reader for a dead chain;
 - the chain is away if it has never answered and a poll has failed, if all polls have failed for
   GRACE_SECONDS, or if no new block has come within its patience;
-- the patience is STILL_SECONDS, or two and a half block times of a slower chain, which may skip a slot.
+- the patience is STILL_SECONDS, or two and a half block times of a slower chain, which may skip a slot;
+- an embedded chain makes no blocks while it rests. It only has to answer, unless somebody `expects` blocks.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ class ChainWatch:
     """Watches the chain at `url`, which may be changed; safe to use from several threads.
 
     A chain that mines `on_demand` makes blocks only for transactions, so it just has to answer. One that
-    `is_embedded` skips no slot, and slows down to 15 s while it is idle.
+    `is_embedded` skips no slot.
     """
 
     def __init__(
@@ -67,6 +68,12 @@ class ChainWatch:
         self._polled: float | None = None
         self._moved = self._failing_since = clock()
         self._error = ""
+        self._expecting: set[object] = set()
+
+    def expects(self, reader: object, *, blocks: bool) -> None:
+        """Record whether one reader of an embedded chain counts blocks."""
+        with self._lock:
+            (self._expecting.add if blocks else self._expecting.discard)(reader)
 
     def saw(self, block: int) -> None:
         """Record that the chain has just answered, with the number of its newest block."""
@@ -74,7 +81,7 @@ class ChainWatch:
             now, before = self._clock(), self._block
             if before is not None and block > before:
                 self._gaps.append((now - self._moved) / (block - before))
-            if block != before or self._on_demand:
+            if block != before or self._on_demand or (self._is_embedded and not self._expecting):
                 self._block, self._moved = block, now
             self._polled, self._error = now, ""
 
@@ -122,7 +129,8 @@ class ChainWatch:
 
         pause = ASK_SECONDS
         while not over.wait(pause):
-            pause = ASK_SECONDS / 6
+            seen = self.sight()
+            pause = max(ASK_SECONDS / 6, seen.moved + seen.patience - ASK_SECONDS - self._clock())
             url = self.url
             if url is not None and self.is_due():
                 pause = ASK_SECONDS

@@ -4,6 +4,7 @@ Rules:
 - the message is one word (`standing.Attends`), which gives no reason from the data. No round depends on
   it, so a member that lies only misleads the others' status about itself;
 - it is repeated after 1, 2, 4, ... seconds, up to LONGEST_PAUSE, and anew when it changes or a member starts;
+- in a crowd, only the committee is told at once, and all others ever so seldom;
 - what a member has not repeated for a long time is forgotten.
 """
 
@@ -64,7 +65,7 @@ class Attendance:
         self._told_at = self._pause = 0.0
         self._since, self._after = wanted
         self._sent: Collection[int] = ()
-        self._wanted_at = clock()
+        self._wanted_at = self._told_all_at = clock()
         self._verdicts: tuple[bytes, tuple[Verdict, ...]] = b"", ()
         for topic in (ATTENDANCE, WELCOME):
             node.ports.transport.subscribe(topic, node.index)
@@ -74,7 +75,8 @@ class Attendance:
         now = self._clock()
         self._listen(now)
         self._tell(now)
-        said = {index: word for index, (_, word, at) in self._heard.items() if now - at < FORGOTTEN_AFTER}
+        kept = FORGOTTEN_AFTER * self._node.ports.transport.crowd_factor
+        said = {index: word for index, (_, word, at) in self._heard.items() if now - at < kept}
         said[self._node.index] = self._word
         in_fit = self._in_fit()
         self._follow_round(now, is_needed=bool(in_fit))
@@ -115,7 +117,13 @@ class Attendance:
             run, word = message.data[:_RUN_BYTES], message.data[_RUN_BYTES:]
             if message.sender >= len(node.chain.view.members):
                 continue
-            if message.topic == ATTENDANCE and self._heard.get(message.sender, (b"",))[0] != run:
+            is_new = self._heard.get(message.sender, (b"",))[0] != run
+            has_few = node.ports.transport.crowd_factor == 1
+            if (
+                message.topic == ATTENDANCE
+                and is_new
+                and (has_few or message.sender in node.chain.view.committee)
+            ):
                 node.ports.transport.send(WELCOME, node.index, message.sender, self._said())
             self._heard[message.sender] = run, words.get(word, Attends.MISSED), now
 
@@ -125,7 +133,14 @@ class Attendance:
         if abs(now - self._told_at) >= self._pause:  # the clock may have been set back
             self._told_at = now
             self._pause = LONGEST_PAUSE if self._heard else min(max(1.0, 2 * self._pause), LONGEST_PAUSE)
-            self._node.ports.transport.publish(ATTENDANCE, self._node.index, self._said())
+            transport, index = self._node.ports.transport, self._node.index
+            crowd = transport.crowd_factor
+            if crowd > 1 and abs(now - self._told_all_at) < crowd * LONGEST_PAUSE:
+                transport.publish_to(ATTENDANCE, index, self._node.chain.view.committee, self._said())
+                self._pause = crowd * LONGEST_PAUSE
+            else:
+                self._told_all_at = now
+                transport.publish(ATTENDANCE, index, self._said())
 
     def _said(self) -> bytes:
         return self._run + self._word.encode()
@@ -193,7 +208,8 @@ class Attendance:
 
     def _unsigned(self) -> tuple[int, ...]:
         view, notebook = self._node.chain.view, self._node.inbox.last_notebook
-        if not view.aborted or notebook is None or notebook.view.round != view.aborted[-1].round:
+        is_light = self._node.chain.is_light(self._node.ports.transport)
+        if is_light or not view.aborted or notebook is None or notebook.view.round != view.aborted[-1].round:
             return ()
         parts = {Phase.SEALED: notebook.commitments.keys(), Phase.SCORED: notebook.certificates.keys()}
         came = parts.get(Phase(view.aborted[-1].phase), view.active_validators)

@@ -19,6 +19,7 @@ from ledgerfed.node.rounds import NodeAgent
 from ledgerfed.node.rounds.reporting import HELD_BACK, OLD_ROWS, TERMS
 from ledgerfed.node.rounds.service import missing_rounds
 from ledgerfed.node.rounds.stand_in import StandIn
+from ledgerfed.node.runtime.chain.block_counting import BlockCounting
 from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS
 from ledgerfed.node.runtime.chain.watch import ChainWatch
 from ledgerfed.node.runtime.control import Control
@@ -28,10 +29,11 @@ from ledgerfed.node.runtime.node_setup import NodeSetup
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.released import keep_released
-from ledgerfed.transport.peers_note import PeersNote
-from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE, MANY
+from ledgerfed.transport.crowd import crowd_factor
+from ledgerfed.transport.peers_note import NOTE_SECONDS, PeersNote
+from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE
 
-POLL_SECONDS: Final = 0.5
+SHORTEST_PAUSE: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
 """A member that has said nothing for so long has missed a question, and is not counted on."""
 
@@ -56,6 +58,8 @@ class StateReporter:
         self._note = PeersNote(home, None)
         self._lock = threading.Lock()
         self._over = threading.Event()
+        self._changed: threading.Event = consortium._changed if consortium else threading.Event()
+        self._studies: set[StateReporter] = consortium._studies if consortium else set()
         before = read_sight(home)
         self._standing = None if before is None else before.standing
         self._certified = 0 if before is None else before.certified
@@ -70,7 +74,6 @@ class StateReporter:
         self._unread = self._held_back = self._objection = ""
         self._under_way: Mapping[str, Any] = {}
         self._obstacle = ""
-        self._block = -1
         self._is_refused = False
         self._contacts = () if setup.links is None else setup.links.contacts
         self._index: int | None = None
@@ -79,11 +82,15 @@ class StateReporter:
     def __enter__(self) -> Self:
         if self._is_study:
             self._stack.callback(self.write, stopped=True)
+            self._studies.add(self)
+            self._stack.callback(self._studies.discard, self)
+            self._changed.set()
             return self
         self._stack.enter_context(self._watch.running())
         writer = threading.Thread(target=self._keep_noting, name="condition", daemon=True)
         writer.start()
         self._stack.callback(writer.join)
+        self._stack.callback(self._changed.set)
         self._stack.callback(self._over.set)
         return self
 
@@ -95,12 +102,13 @@ class StateReporter:
         """Note what the node sees of the ledger and of the others."""
         agent = running.agent
         last_certified = None if self._standing is None else self._standing.last_certified
+        counting = BlockCounting()
         attendance = Attendance(agent.node, wanted=(self._wanted_since, last_certified))
 
         def look() -> None:
-            if agent.view.block != self._block and not self._is_study:  # a step need not have asked the chain
-                self._block = agent.view.block
-                self._watch.saw(self._block)
+            self._watch.expects(self, blocks=counting.goes_on(agent))
+            if not self._is_study:
+                self._watch.saw(agent.view.block)
             turnout = attendance.look()
             standing = LedgerSummary.of(
                 agent.view, attendance.verdicts(), roster_summary(agent.node), attendance.finish()
@@ -114,6 +122,7 @@ class StateReporter:
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
             self._objection = agent.node.reporter.hindrances.get(TERMS, (0, ""))[1]
             self._held_back = agent.node.reporter.hindrances.get(HELD_BACK, (0, ""))[1]
+            self._changed.set()
 
         self._watch.url = running.setup.rpc
         self._note.transport = running.transport
@@ -122,6 +131,7 @@ class StateReporter:
         try:
             yield look
         finally:
+            self._watch.expects(self, blocks=False)
             self.write()
             with self._lock:
                 self._note.transport = None
@@ -131,6 +141,7 @@ class StateReporter:
         """Is called in the node's own thread after each step that has failed."""
         if isinstance(error, ChainUnreachableError):
             self._watch.failed(error)
+        self._changed.set()
 
     def _judge_end(self, agent: NodeAgent) -> None:
         """Note whether the task is finished, once a block, if the newest model is here."""
@@ -144,9 +155,13 @@ class StateReporter:
                 self._is_finished, self._judged = agent.is_finished(), view.block
 
     def _keep_noting(self) -> None:
-        self.write()
-        while not self._over.wait(POLL_SECONDS):
-            self.write()
+        """Write this note and those of the studies after a change, and when they are due as signs of life."""
+        while not self._over.is_set():
+            self._changed.clear()
+            for note in (self, *self._studies.copy()):
+                note.write()
+            self._over.wait(SHORTEST_PAUSE)
+            self._changed.wait(NOTE_SECONDS - SHORTEST_PAUSE)
         self.write(stopped=True)
 
     def write(self, *, stopped: bool = False) -> None:
@@ -187,7 +202,7 @@ class StateReporter:
         transport = self._note.transport
         now = time.monotonic()
         sights = () if transport is None else transport.sights()
-        limit = AWAY_SECONDS * max(1.0, (len(sights) + 1) / MANY)
+        limit = AWAY_SECONDS * crowd_factor(len(sights) + 1)
         away = []
         for sight in sights:
             silent = sight.silent

@@ -190,7 +190,10 @@ class FileFollower:
         lacking = [index for index, peer in present if None in (peer.name, peer.tls)]
         is_behind = view.epoch.number and (lacking or not self.is_current)
         if is_behind or time.monotonic() - self._began < FIRST_SECONDS:
-            self._inquiries.say(b" ".join(b"%d" % index for index in lacking) + b" e%d" % view.epoch.number)
+            self._inquiries.say(
+                b" ".join(b"%d" % index for index in lacking) + b" e%d" % view.epoch.number,
+                hubs=self._agent.view.committee,
+            )
 
 
 keep_released(__name__)

@@ -112,6 +112,7 @@ class NodeEndpoint:
         self._invitees: dict[str, Invitee] = {}
         self._peers = self._transport.peers
         self._notices = read_notices(self._home, [peer.address for peer in self._transport.peers])
+        self._has_said_any = False
         self._said: object = None
         self._polled = self._due = -inf
         self._pause = FIRST_PAUSE
@@ -231,9 +232,11 @@ class NodeEndpoint:
             self._said = notice, listeners
             self._due = -inf
             self._pause = FIRST_PAUSE
-        if time.monotonic() >= self._due:
+        crowd = self._transport.crowd_factor
+        if time.monotonic() >= self._due and (crowd == 1 or address or expected or self._has_said_any):
+            self._has_said_any = True
             self._transport.publish(NOTICES, self._index, json.dumps(notice.document()).encode())
-            self._due = time.monotonic() + self._pause
+            self._due = time.monotonic() + self._pause * crowd
             self._pause = min(2 * self._pause, LONGEST_PAUSE)
 
 

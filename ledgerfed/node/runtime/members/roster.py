@@ -23,9 +23,11 @@ from ledgerfed.node.runtime.members.voting import Voting
 from ledgerfed.node.runtime.node_setup import NodeSetup, Run
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.replay.events import MemberRegistered
 from ledgerfed.released import keep_released
 from ledgerfed.store import Store
 from ledgerfed.transport import Peer
+from ledgerfed.transport.crowd import CROWD
 
 __all__ = ["Roster", "checked_members", "following_files", "open_motions", "present_names"]
 
@@ -88,9 +90,17 @@ class Roster:
         yield look
 
 
+def present_members(ledger: LedgerGateway, file: FederationFile) -> tuple[bytes, ...]:
+    """Return the members on chain. Asking takes a call for each, so a crowd's first ones are its events'."""
+    first = ledger.read_events(file.deployed_in, file.deployed_in) if len(file.members) >= CROWD else ()
+    if first and not ledger.state().epoch:
+        return tuple(event.member for event in first if isinstance(event, MemberRegistered))
+    return ledger.members()
+
+
 def checked_members(ledger: LedgerGateway, file: FederationFile, path: Path) -> tuple[bytes, ...]:
     """Return the members on chain; ConfigurationError: the first epoch is not that of the file at `path`."""
-    members = ledger.members()
+    members = present_members(ledger, file)
     founded = file.config.hash(), {peer.address for peer in file.members}
     if not ledger.state().epoch and founded != (ledger.config_hash(), {*members}):
         raise ConfigurationError(

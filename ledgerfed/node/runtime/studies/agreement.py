@@ -29,7 +29,7 @@ from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
 from ledgerfed.node.runtime.studies.declining import Declining
 from ledgerfed.node.runtime.studies.deploying import deploy_study, take_up
-from ledgerfed.node.runtime.studies.exchange import StudyExchange
+from ledgerfed.node.runtime.studies.exchange import INVENTORY, StudyExchange
 from ledgerfed.node.runtime.studies.final_bundle import FinalBundles
 from ledgerfed.node.runtime.studies.restored import may_start
 from ledgerfed.node.runtime.studies.roster_watch import RosterWatch
@@ -37,8 +37,11 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.charter import Charter, Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import study_held
+from ledgerfed.store.wakeups import LONGEST_WAIT, watching
+from ledgerfed.transport.crowd import burst_seconds
 
-POLL_SECONDS: Final = 0.5
+SOON: Final = 0.25
+"""After so many seconds the thread goes on with work that it has begun."""
 FIRST_RETRY, LONGEST_RETRY = 0.5, 60.0
 _SAID: Final = {
     Stance.APPROVE: "approves",
@@ -57,17 +60,19 @@ def agreement_duty(running: Running) -> Iterator[DutyStep]:
     thread.start()
     watch.start()
     try:
-        yield agreement.note_members
+        with watching(running.home, agreement.woken.set):
+            yield agreement.note_members
     finally:
         agreement.over.set()
+        agreement.woken.set()
         thread.join()
-        watch.join(POLL_SECONDS)  # it only reads the chain, which may hang
+        watch.join(2 * SOON)  # it only reads the chain, which may hang
         agreement.bundles.join()
 
 
 class _Agreement:
     def __init__(self, running: Running) -> None:
-        self.over = threading.Event()
+        self.over, self.woken = threading.Event(), threading.Event()
         self._running, self._me = running, running.setup.signer.address
         self._control = replace(running.control, stop=self.over)
         self._book = StudyBook(running.home)
@@ -80,6 +85,8 @@ class _Agreement:
             index=running.agent.index,
             on_refused=self._refused,
         )
+        running.transport.wake_on(INVENTORY, running.agent.index, self.woken.set)
+        self._is_under_way = False
         self._declining = Declining(running.home, self._me, self._control.tell)
         self._present: tuple[bytes, ...] = ()
         self._ever: frozenset[bytes] = frozenset()
@@ -91,17 +98,30 @@ class _Agreement:
     def note_members(self) -> None:
         """Take the members from the chain; only the node's own thread may read its view."""
         view = self._running.agent.view
+        self._exchange.committee = view.committee
         if view.members != self._present:
             self._ever = self._ever.union(*(epoch.members for epoch in view.epochs)) - {VACANT}
             self._present = view.members
+            self.woken.set()
 
     def run(self) -> None:
         with suppress(Stopped), pausing_by(self._control.pause):
             while True:
-                self._guarded("", self._poll_once)
-                self._control.pause(POLL_SECONDS)
+                self.woken.clear()
+                self._guarded("", self._look)
+                self._control.pause(burst_seconds(len(self._present)))
+                self.woken.wait(self._pause())
+                self._control.pause(0)
 
-    def _poll_once(self) -> None:
+    def _pause(self) -> float:
+        """Return the seconds until something is due that no event announces."""
+        if self._is_under_way or self._exchange.is_fetching:
+            return SOON
+        retries = (max(SOON, due - time.monotonic()) for due, _ in self._retries.values())
+        return min([*retries, self._exchange.pause(), LONGEST_WAIT])
+
+    def _look(self) -> None:
+        self._is_under_way = False
         if not self._present:
             return
         records = self._exchange.look(self._ever)
@@ -140,8 +160,10 @@ class _Agreement:
             return
         is_own = record.start is not None and record.start.author(record.proposal) == self._me
         if is_own and not self._exchange.is_shared(record, self._me, self._present):
+            self._is_under_way = True
             return
         if (folder / JOINED).exists():
+            self._is_under_way = True
             self.rosters.look()
             with suppress(BlockingIOError), study_held(folder, wait=False):
                 if self._has_part(self._book.record_in(folder)):  # it may have been erased since the poll

@@ -3,6 +3,7 @@
 Rules:
 - a node publishes an inventory, one hash for each study, and fetches the studies in which another's differs.
   It fetches no state of a study twice, and does not hurry to publish one that another member has published;
+- in a crowd, inventories pass through the committee (`inventory_relay`);
 - a document counts by its author's signature, whoever brings it;
 - a start counts for its author once another member holds it. Until then it gives way to one that is in use,
   or else to the oldest: a node that was away cannot split the study with a contract that nobody has heard of.
@@ -30,6 +31,7 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.repeating import Repeater
 from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
+from ledgerfed.node.runtime.studies.inventory_relay import InventoryRelay
 from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.federation import Federation
@@ -89,6 +91,9 @@ class StudyExchange:
         self._consortium, self._index, self._on_refused = consortium, index, on_refused
         self._run = os.urandom(32)
         self._repeater = Repeater(transport, INVENTORY, index, LONGEST_PAUSE)
+        self._relay = InventoryRelay(transport, INVENTORY, index)
+        self.committee: Collection[int] = ()
+        """The consortium's validators."""
         self._records: list[StudyRecord] | None = None
         self._held: Mapping[bytes, tuple[_Holding, StudyRecord]] = {}
         self._inventory = b""
@@ -107,14 +112,31 @@ class StudyExchange:
             self._members, self._had = members, set()
             self._wanted = {sender: [*heard.studies] for sender, heard in self._heard.items()}
         self._take_stock()
-        heard = {holding for inventory in self._heard.values() for holding in inventory.studies}
-        self._repeater.say(self._inventory, is_known=all(one in heard for one, _ in self._held.values()))
+        self._announce()
         for message in self._transport.receive(INVENTORY, self._index):
             self._hear(message.sender, message.data)
         for sender in [*self._wanted]:
             with suppress(WaitTimeoutError):  # the next poll asks again
                 self._fetch(sender)
-        return self._take_stock()
+        records = self._take_stock()
+        self._announce()
+        return records
+
+    @property
+    def is_fetching(self) -> bool:
+        """Whether another member has listed documents that the next `look` asks for."""
+        return bool(self._wanted)
+
+    def pause(self) -> float:
+        """Return the seconds until this node repeats its inventory."""
+        return self._repeater.pause() if self._transport.crowd_factor == 1 else LONGEST_PAUSE
+
+    def _announce(self) -> None:
+        if self._transport.crowd_factor > 1:
+            self._relay.say(self._inventory, self._records or (), self.committee)
+            return
+        heard = {holding for inventory in self._heard.values() for holding in inventory.studies}
+        self._repeater.say(self._inventory, is_known=all(one in heard for one, _ in self._held.values()))
 
     def caught_up(self) -> set[int]:
         """Return the members whose documents this node has, as their last inventories list them."""
@@ -170,6 +192,9 @@ class StudyExchange:
             return
         if theirs == self._heard.get(sender):
             return
+        has_started = sender not in self._heard or self._heard[sender].run != theirs.run
+        if has_started and self._transport.crowd_factor > 1:
+            self._relay.welcome(sender, self._inventory, self.committee, has_studies=bool(theirs.studies))
         self._heard[sender], self._wanted[sender] = theirs, [*theirs.studies]
         if not {holding for holding, _ in self._held.values()} <= {*theirs.studies}:
             self._repeater.again()

@@ -5,7 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
@@ -18,6 +18,7 @@ class Bell:
     """Stands in for the transport of a study with these `members`, and notes whether one `has_asked`."""
 
     members: Collection[bytes]
+    ring: Callable[[], None] = lambda: None
     has_asked: bool = False
 
     def admits(self, author: bytes) -> bool:
@@ -30,12 +31,15 @@ class Bell:
         """Answer nothing; the member asks again."""
         del author, data, is_to_all
         self.has_asked = True
+        self.ring()
 
 
 @contextmanager
-def bell_on(links: ZenohTransport, contract: bytes, members: Collection[bytes]) -> Iterator[Bell]:
-    """Listen on the lane of the study with this contract."""
-    bell, lane = Bell(members), study_lane(contract)
+def bell_on(
+    links: ZenohTransport, contract: bytes, members: Collection[bytes], ring: Callable[[], None]
+) -> Iterator[Bell]:
+    """Listen on the lane of the study with this contract, and `ring` at each request."""
+    bell, lane = Bell(members, ring), study_lane(contract)
     links.open_lane(lane, bell)
     try:
         yield bell

@@ -29,6 +29,7 @@ from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.rosters import Rosters, read_rosters, write_rosters
 from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.transport.crowd import crowd_factor
 
 LOOK_SECONDS: Final = 5.0
 
@@ -56,7 +57,9 @@ class RosterWatch:
                             seen = records
                 except (LedgerFedError, OSError) as error:
                     self._control.tell.once("trouble", f"the studies' rosters cannot be noted: {error}")
-                self._control.pause(LOOK_SECONDS)
+                self._control.pause(
+                    LOOK_SECONDS * crowd_factor(max((len(one.founders) for one in seen), default=0))
+                )
 
     def look(self) -> None:
         """Bring the note up to date, from any thread; ChainAwayError: the chain does not answer."""

@@ -15,6 +15,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from math import inf
 from pathlib import Path
 from typing import Final
@@ -28,10 +29,11 @@ from ledgerfed.node.runtime.rounds import Connected
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.node.runtime.studies.study_node import Shared, StudyNode, is_due
 from ledgerfed.node.runtime.studies.turns import Turns
+from ledgerfed.store.wakeups import LONGEST_WAIT, watching
+from ledgerfed.transport.crowd import burst_seconds
 from ledgerfed.transport.study_keys import StudyKeys
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
-POLL_SECONDS: Final = 0.5
 AWAKE_SECONDS: Final = 5.0
 """Between two requests to the chain's host to stay awake."""
 STOP_SECONDS: Final = 3.0
@@ -49,6 +51,7 @@ class StudyRunner:
         self._called: set[str] = set()
         self._listed: tuple[object, tuple[bytes, ...]] = None, ()
         self._awake_at = -inf
+        self._woken = threading.Event()
 
     @contextmanager
     def running(self, consortium: Connected, links: ZenohTransport) -> Iterator[None]:
@@ -69,29 +72,34 @@ class StudyRunner:
             members=lambda: self._members(links),
             keep_blocks=self._chain.keep_blocks,
             waiving=self._chain.waiving,
+            ask_for_blocks=partial(self._chain.keep_awake, links),
+            wake_runner=self._woken.set,
         )
         over = threading.Event()
         tending = threading.Thread(target=self._tend, args=(shared, over), name="studies", daemon=True)
         tending.start()
         try:
-            yield
+            with watching(self._book.home, self._woken.set):
+                yield
         finally:
             over.set()
+            self._woken.set()
             tending.join()
             self._stop_all(consortium.control.stop)
             if fatal:
                 raise fatal[0]
 
     def _tend(self, shared: Shared, over: threading.Event) -> None:
-        while True:
+        while not over.is_set():
             try:
-                self._poll_once(shared)
+                self._look(shared)
             except Exception as error:  # noqa: BLE001 - this thread serves all studies, and tries again
                 shared.consortium.control.tell.once("trouble", f"studies cannot be started: {error}")
-            if over.wait(POLL_SECONDS):
-                return
+            over.wait(burst_seconds(len(shared.keys.links.peers)))
+            self._woken.wait(min(LONGEST_WAIT, AWAKE_SECONDS))
+            self._woken.clear()
 
-    def _poll_once(self, shared: Shared) -> None:
+    def _look(self, shared: Shared) -> None:
         own = shared.consortium.setup.signer.address
         records = self._book.read()
         for name, node in tuple(self._nodes.items()):
@@ -99,6 +107,8 @@ class StudyRunner:
                 self._called.add(name)
             if node.thread.is_alive() or node.bell is not None:
                 node.tend(records.get(name))
+            if node.has_ended:
+                node.thread.join()
             if not (node.thread.is_alive() or node.bell is not None or node.is_out):
                 del self._nodes[name]
         for name, record in records.items():
@@ -128,6 +138,6 @@ class StudyRunner:
             while node.thread.is_alive():
                 if time.monotonic() - began >= (STOP_SECONDS if is_ending.is_set() else RECONNECT_SECONDS):
                     return
-                node.thread.join(POLL_SECONDS)
+                node.thread.join(STOP_SECONDS / 6)
             node.stop()  # it may have begun to rest meanwhile
         self._nodes.clear()

@@ -51,7 +51,7 @@ from ledgerfed.node.runtime.control import Stopped
 from ledgerfed.node.runtime.health.attendance import roster_summary
 from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.node.runtime.health.state_reporter import StateReporter
-from ledgerfed.node.runtime.members.roster import Roster
+from ledgerfed.node.runtime.members.roster import Roster, present_members
 from ledgerfed.node.runtime.node_setup import NodeSetup, Run
 from ledgerfed.node.runtime.own_task import FIRST_RETRY, Failures, OwnTask
 from ledgerfed.node.runtime.rounds import Connected, Rounds, ledger_of, require_same_federation
@@ -65,6 +65,7 @@ from ledgerfed.node.runtime.studies.shrinking import Shrinking
 from ledgerfed.node.runtime.studies.turns import Turns
 from ledgerfed.store import open_store
 from ledgerfed.store.study_folders import study_held
+from ledgerfed.transport.crowd import crowd_factor
 from ledgerfed.transport.study_keys import StudyKeys
 from ledgerfed.transport.study_transport import StudyTransport
 
@@ -89,6 +90,8 @@ class Shared:
     members: Callable[[], frozenset[bytes]]
     keep_blocks: Callable[[int], None]
     waiving: Waiving
+    ask_for_blocks: Callable[[], None]
+    wake_runner: Callable[[], None]
 
 
 class StudyNode:
@@ -106,13 +109,12 @@ class StudyNode:
         tell = StudyReporter(shared.consortium.control.tell, folder.name, only_answers=is_called)
         self._control = replace(shared.consortium.control, tell=tell, stop=threading.Event())
         self._joined = file_stamp(folder / JOINED)
-        self._note: StateReporter | None = None
         self._waiver_seat: WaiverSeat | None = None
         self._wake: Callable[[], None] = lambda: None
         self._departures: tuple[object, Departures] = None, Departures()
         self._seen: object = None
         self._votes: object = None
-        self._is_waiting = self.counts_blocks = self.is_out = False
+        self._is_waiting = self.counts_blocks = self.is_out = self.has_ended = False
         self.thread = threading.Thread(target=self._run, name=f"study {folder.name}", daemon=True)
         self.thread.start()
 
@@ -125,9 +127,7 @@ class StudyNode:
             self._rest.close()
 
     def tend(self, record: StudyRecord | None) -> None:
-        """Keep the study's note current, and let the thread know of what has changed in its folder."""
-        if (note := self._note) is not None:
-            note.write()
+        """Let the thread know of what has changed in its folder."""
         is_closed = record is not None and record.stage is Stage.CLOSED
         if file_stamp(self._folder / JOINED) != self._joined or (is_closed and self._is_waiting):
             self.stop()
@@ -143,6 +143,9 @@ class StudyNode:
             self._try_until_over()
         except Exception as error:  # noqa: BLE001 - not even a failure can be told, as when output is closed
             self._shared.end(error)
+        finally:
+            self.has_ended = True
+            self._shared.wake_runner()
 
     def _try_until_over(self) -> None:
         shared, control = self._shared, self._control
@@ -151,15 +154,16 @@ class StudyNode:
                 if not self._holds_folder(stack):
                     return
                 note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
-                self._note = stack.enter_context(note)
+                stack.enter_context(note)
                 failures = Failures(control.tell, note)
                 while not self._has_taken_part(note, failures):
                     self._is_waiting = True
                     control.pause(failures.pause())
                     self._is_waiting = False
             if self._may_rest and not control.stop.is_set() and (study := self._record().federation):
+                members = self._record().founders
                 bell = stack.enter_context(
-                    bell_on(shared.keys.links, study.contract, self._record().founders)
+                    bell_on(shared.keys.links, study.contract, members, shared.wake_runner)
                 )
                 self._rest, self.bell = stack.pop_all(), bell
 
@@ -218,6 +222,7 @@ class StudyNode:
                 on_failure=on_failure,
                 is_study=True,
                 waiver_seat=self._waiver_seat,
+                ask_for_blocks=self._shared.ask_for_blocks,
             ).play()
 
     def _connect(self, stack: ExitStack) -> Connected:
@@ -232,7 +237,7 @@ class StudyNode:
         setup = replace(consortium.setup, path=folder / FOUNDED, file=file, site=None, task=None)
         run = Run(rounds=None, poll=consortium.run.poll)
         ledger = ledger_of(setup, run, self._control, consortium.store.outbox, self._shared.rpc)
-        if self._me not in ledger.members():
+        if self._me not in present_members(ledger, file):
             raise NoMemberError(f"this member is out of {record.name!r}")
         store = stack.enter_context(open_store(folder))
         require_same_federation(folder, store, file)
@@ -318,7 +323,7 @@ class StudyNode:
                 or has_sealed(standing)
             ):
                 overdue = ()
-            elif now - looked_at >= LOOK_SECONDS:
+            elif now - looked_at >= LOOK_SECONDS * crowd_factor(len(agent.view.members)) ** 2:
                 looked_at, overdue = now, shrinking.overdue(record)
                 shrinking.accept_as_approved(record)
             shrinking.vote((*gone.removals, *overdue))
@@ -347,7 +352,10 @@ class StudyNode:
         counting = BlockCounting()
 
         def look() -> None:
-            self.counts_blocks = counting.goes_on(running.agent)
+            chain, counted = running.agent.node.chain, self.counts_blocks
+            self.counts_blocks = counting.goes_on(running.agent) and not chain.is_light(running.transport)
+            if self.counts_blocks and not counted:
+                self._shared.wake_runner()
             self._shared.keep_blocks(running.agent.view.block)
 
         yield look

@@ -1,0 +1,44 @@
+"""How a node behaves among many members, and how it tells a node of an earlier release.
+
+Rules:
+- from CROWD members on, nodes say to all only what all need, and their timers grow with the `crowd_factor`;
+- a session ends with a tag of its random part. Earlier releases take it for random, and theirs have no tag.
+  So every message and introduction says whether its sender understands light members and a resting chain.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import Final
+
+from ledgerfed.protocol.hashing import keccak
+
+CROWD: Final = 16
+_USUAL_MEMBERS: Final = 12
+_RANDOM_BYTES: Final = 24
+
+
+def crowd_factor(members: int) -> float:
+    """Return by how much timers are longer among so many members: 1 below a CROWD, and 8.3 among 100."""
+    return members / _USUAL_MEMBERS if members >= CROWD else 1.0
+
+
+def burst_seconds(members: int) -> float:
+    """Return how long a woken thread waits for more news, since its work grows with the members."""
+    return 0.004 * members
+
+
+def new_session() -> bytes:
+    """Return the 32 bytes that name one run of a node."""
+    return _tagged(os.urandom(_RANDOM_BYTES))
+
+
+def is_of_earlier_release(session: bytes) -> bool:
+    """Return whether a session lacks the tag."""
+    return session != _tagged(session[:_RANDOM_BYTES])
+
+
+def _tagged(random: bytes) -> bytes:
+    return random + keccak(b"ledgerfed light members " + random)[: 32 - _RANDOM_BYTES]
