@@ -55,6 +55,7 @@ class IntervalProducer:
 
     A `tempo` is asked before each wait, in place of `idle_seconds`. Whatever it says, a transaction gets its
     block at once, unless the last block is younger than `seconds`: so no window passes in less time.
+    Such a chain rests until its first transaction.
     """
 
     def __init__(
@@ -70,7 +71,8 @@ class IntervalProducer:
         usual = Tempo(idle_seconds=max(seconds, idle_seconds or seconds))
         self._tempo = tempo or (lambda _: usual)
         self._idle_blocks = IDLE_BLOCKS if idle_blocks is None else idle_blocks
-        self._awake_until = chain.head.header.number + self._idle_blocks
+        is_unused = tempo is not None and chain.head.header.number == 0
+        self._awake_until = 0 if is_unused else chain.head.header.number + self._idle_blocks
         self._stopped = Event()
         self._woken = Event()
         self._thread = Thread(target=self._run, name="chain-producer", daemon=True)

@@ -117,7 +117,7 @@ def deploy_self_owned(
 
 
 def require_self_owned(
-    url: str,
+    url: str | JsonRpc,
     at: Place,
     config: FederationConfig,
     members: tuple[bytes, ...],
@@ -133,7 +133,8 @@ def require_self_owned(
         NotFoundError: the endpoint does not have the block.
         VerificationError: it is another transaction.
     """
-    block = JsonRpc(url).call("eth_getBlockByHash", to_hex(at.block_hash), True)
+    rpc = JsonRpc(url) if isinstance(url, str) else url
+    block = rpc.call("eth_getBlockByHash", to_hex(at.block_hash), True)
     if block is None:
         raise NotFoundError(f"the chain does not have the block {at.block_number} of {config.name!r} now")
     sent = [

@@ -17,6 +17,7 @@ from web3.providers.ipc import PersistentSocket
 from web3.types import RPCEndpoint
 
 from ledgerfed.ledger.endpoint import is_socket
+from ledgerfed.transport.crowd import slack
 from ledgerfed.transport.pins import tls_context, usable_proxy_for
 from ledgerfed.transport.tunnel.address import CHAIN, is_tunnelled
 from ledgerfed.transport.tunnel.session import session_at
@@ -37,7 +38,7 @@ def provider_for(endpoint: str, timeout: float) -> tuple[JSONBaseProvider, Calla
         return blocking, blocking.close
     session, url = session_at(endpoint, CHAIN)
     settings = {
-        "timeout": (min(CONNECT_SECONDS, timeout), timeout),
+        "timeout": (min(CONNECT_SECONDS * slack(), timeout), timeout),
         "headers": HTTPProvider.get_request_headers(),
     }
     http = HTTPProvider(url, settings, session, exception_retry_configuration=None)

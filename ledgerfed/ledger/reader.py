@@ -242,6 +242,11 @@ class LedgerReader:
             proofs |= prove_block(self._rpc, block_hash, {event.at.tx_hash for event in told})
         return proofs
 
+    @property
+    def rpc(self) -> JsonRpc:
+        """The connection, which readers of other contracts may share."""
+        return self._rpc
+
     def _view(self, name: str, *arguments: object, at: int | None = None) -> Any:
         (value,) = read_views(self._rpc, self.federation, (name, *arguments), at=at, contract=self.contract)
         return value

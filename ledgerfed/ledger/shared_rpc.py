@@ -4,6 +4,7 @@ Rules:
 - the head is asked for at most once in FRESH_SECONDS, and again after a transaction's receipt has come;
 - while a `BlockFeed` is live, the head is the last block that it has brought, and costs no call. Nor do
   the logs and transactions that it has brought;
+- an embedded chain is asked once for a contract's code;
 - the blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow link
   would never catch up;
 - a block is told from memory only if a recent head descends from it, so a reorganisation shows soon;
@@ -34,7 +35,8 @@ KEPT_BLOCKS: Final = 64
 KEPT_OF_A_STREAM: Final = 256
 """A waived window comes at once, and its blocks cost no call."""
 _BY_NUMBER, _RECEIPT = "eth_getBlockByNumber", "eth_getTransactionReceipt"
-_RAW: Final = "debug_getRawBlock"
+_RAW, _CODE = "debug_getRawBlock", "eth_getCode"
+_OF_RANGE: Final = frozenset({"address", "fromBlock", "toBlock"})
 _Block = dict[str, Any]
 
 
@@ -65,6 +67,7 @@ class SharedRpc(JsonRpc):
         self._head: tuple[float, _Block | None] = -inf, None
         self._mined_at = -inf
         self._blocks: dict[str, _Block] = {}
+        self._code: dict[tuple[object, ...], str] = {}
 
     @property
     def kept_blocks(self) -> int:  # type: ignore[override]  # nobody sets it
@@ -78,7 +81,11 @@ class SharedRpc(JsonRpc):
             return self._ancestor(quantity(str(params[0]))) or super().call(method, *params)
         if method == "eth_blockNumber" and (fed := self._fed_head()) is not None:
             return fed["number"]
+        if (known := self._brought(method, params)) is not None:
+            return known
         result = super().call(method, *params)
+        if method == _CODE and self._room == KEPT_OF_A_STREAM and result not in (None, "0x"):
+            self._code[params] = result
         if method == _RECEIPT and result is not None:
             self._mined_at = self._clock()
             if self._feed is not None:
@@ -97,16 +104,36 @@ class SharedRpc(JsonRpc):
         return told if calls and None not in told else super().batch(calls)
 
     def _brought(self, method: str, params: Sequence[Any]) -> Any:
-        """Return the answer to a question on one block of the stream, by its hash; None for any other."""
+        """Return the answer to a question on blocks of the stream, or on known code; None for any other."""
         asked = params[0] if params else None
+        if method == _CODE:
+            return self._code.get((*params,))
+        if method == _BY_NUMBER and str(asked).startswith("0x") and not params[1]:
+            return next(iter(self._streamed(quantity(str(asked)), quantity(str(asked)))), None)
+        if method == "eth_getLogs" and isinstance(asked, dict) and asked.keys() == _OF_RANGE:
+            blocks = self._streamed(quantity(asked["fromBlock"]), quantity(asked["toBlock"]))
+            is_whole = blocks and all("logs" in one or not one["transactions"] for one in blocks)
+            return [log for one in blocks for log in _logs_of(asked["address"], one)] if is_whole else None
         block = self._blocks.get(str(asked.get("blockHash") if isinstance(asked, dict) else asked), {})
         if "logs" not in block:
             return None
         if method == "eth_getLogs" and isinstance(asked, dict) and asked.keys() == {"blockHash", "address"}:
-            return [log for log in block["logs"] if log["address"].lower() == asked["address"].lower()]
+            return _logs_of(asked["address"], block)
         if method == "eth_getTransactionByBlockHashAndIndex":
             return next((one for one in block["sent"] if one["transactionIndex"] == params[1]), None)
-        return block if method == "eth_getBlockByHash" and not params[1] else None
+        if method == "eth_getBlockByHash":
+            return block | {"transactions": block["sent"]} if params[1] else block
+        return None
+
+    def _streamed(self, first: int, last: int) -> list[_Block]:
+        """Return these ancestors of a live feed's head, oldest first; none unless memory has them all."""
+        head = self._fed_head()
+        if head is None or not first <= last <= _number(head):
+            return []
+        blocks = [self._down_to(last, head)]
+        while _number(blocks[-1]) > first and (parent := self._blocks.get(str(blocks[-1]["parentHash"]))):
+            blocks.append(parent)
+        return blocks[::-1] if (_number(blocks[-1]), _number(blocks[0])) == (first, last) else []
 
     def close_feed(self) -> None:
         """Stop following the chain; calls still work."""
@@ -181,6 +208,10 @@ class SharedRpc(JsonRpc):
         finally:
             if is_held:
                 self._asking.release()
+
+
+def _logs_of(address: str, block: _Block) -> list[Any]:
+    return [log for log in block.get("logs", ()) if log["address"].lower() == address.lower()]
 
 
 def _number(block: _Block) -> int:

@@ -19,6 +19,7 @@ from ledgerfed.store.shares import SHARES, ShareStore
 from ledgerfed.store.states import States
 
 DATABASE_FILE = "ledgerfed.sqlite"
+LOCKS = "locks"
 
 
 class Store:
@@ -31,7 +32,7 @@ class Store:
         self.directory = directory
         self.database = database
         self.blobs = BlobStore(directory / "blobs")
-        self.outbox = Outbox(database, directory / "locks")
+        self.outbox = Outbox(database, directory / LOCKS)
         self.journal = Journal(database)
         self.shares = ShareStore(directory / SHARES)
         self.states = States()

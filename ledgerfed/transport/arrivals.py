@@ -5,6 +5,7 @@ Rules:
 - MAX_WAITING wait at once, MAX_WAITING_OF_SOURCE of them from one source. A further one ends the oldest of
   its source, or of the source that has the most;
 - a source may begin BURST connections, and RATE more in each second. One that is admitted does not count;
+- a crowd's port gives more time, and more places to one source: members may share an address;
 - a source is an IPv4 address, or the first 64 bits of an IPv6 address.
 
 Internal: it may change in any release.
@@ -21,6 +22,7 @@ from contextlib import suppress
 from ipaddress import IPv6Address, ip_address
 from typing import Final
 
+from ledgerfed.transport.crowd import slack
 from ledgerfed.transport.tunnel.loop import spawn
 
 HANDSHAKE_SECONDS = 10.0
@@ -75,7 +77,7 @@ class Arrivals:
         if not self._allowance.take(arrival.source):
             return False
         counts = Counter(one.source for one in self._waiting.values())
-        if counts[arrival.source] >= MAX_WAITING_OF_SOURCE:
+        if counts[arrival.source] >= MAX_WAITING_OF_SOURCE * slack():
             self._end_oldest(arrival.source)
         elif len(self._waiting) >= MAX_WAITING:
             self._end_oldest(counts.most_common(1)[0][0])
@@ -124,7 +126,7 @@ class Arrival(asyncio.Protocol):
             transport.abort()
             return
         transport.pause_reading()
-        self._deadline = asyncio.get_running_loop().call_later(HANDSHAKE_SECONDS, self.end)
+        self._deadline = asyncio.get_running_loop().call_later(HANDSHAKE_SECONDS * slack(), self.end)
         spawn(self._secure())
 
     def data_received(self, data: bytes) -> None:

@@ -11,6 +11,8 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final
 
 from ledgerfed.protocol.hashing import keccak
@@ -18,11 +20,28 @@ from ledgerfed.protocol.hashing import keccak
 CROWD: Final = 16
 _USUAL_MEMBERS: Final = 12
 _RANDOM_BYTES: Final = 24
+MOST_SLACK: Final = 6.0
+_memberships: Final[list[int]] = []
 
 
 def crowd_factor(members: int) -> float:
     """Return by how much timers are longer among so many members: 1 below a CROWD, and 8.3 among 100."""
     return members / _USUAL_MEMBERS if members >= CROWD else 1.0
+
+
+@contextmanager
+def among(members: int) -> Iterator[None]:
+    """Let this process wait for handshakes and for the chain as long as so many members may need."""
+    _memberships.append(members)
+    try:
+        yield
+    finally:
+        _memberships.remove(members)
+
+
+def slack() -> float:
+    """Return by how much this process's time-outs are longer: a crowd's one port is busy, and not away."""
+    return min(MOST_SLACK, crowd_factor(max(_memberships, default=0)))
 
 
 def burst_seconds(members: int) -> float:

@@ -25,6 +25,7 @@ from typing import Final
 
 from ledgerfed.released import keep_released
 from ledgerfed.transport.connections import Connection, acknowledged, descriptors, first_unread, shut_down
+from ledgerfed.transport.crowd import slack
 from ledgerfed.transport.tunnel.carriers import carrier_of
 
 POLL_SECONDS: Final = 0.2
@@ -95,7 +96,7 @@ class StallWatch:
         watched: dict[int, Connection] = {}
         stalled: _Since = {}
         unread: _Since = {}
-        while not self._closed.wait(POLL_SECONDS):
+        while not self._closed.wait(POLL_SECONDS * slack()):
             self._stirred.clear()
             if not (stalled or unread) and time.monotonic() >= self._busy_until:
                 self._stirred.wait(QUIET_SECONDS)

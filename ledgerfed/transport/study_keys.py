@@ -2,7 +2,8 @@
 
 Rules:
 - a pass is signed by its member and never changes, so it is taken from anybody, and kept while links last;
-- a node asks a member for its pass when it first has something to encrypt for it. Each request in a study
+- a node asks a member for its pass when it first has something to encrypt for it, and a crowd all at
+  once. Each request in a study
   carries the asker's pass, so a node that starts late is known at once.
 
 Internal: it may change in any release.
@@ -19,6 +20,7 @@ from typing import Final
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PublicKey
 
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.transport.crowd import CROWD
 from ledgerfed.transport.peer import Signs
 from ledgerfed.transport.study_cipher import StudyKey, read_pass
 from ledgerfed.transport.zenoh_transport import ZenohTransport
@@ -52,14 +54,27 @@ class StudyKeys:
 
     def of(self, members: Collection[bytes]) -> dict[bytes, X25519PublicKey]:
         """Return the keys of these members by address, without those that are unknown and do not answer."""
-        for member in members:
-            if member not in self._known:
+        unknown = [member for member in members if member not in self._known and self._is_due(member)]
+        if len(unknown) >= CROWD:
+            self._ask_all(unknown)
+        else:
+            for member in unknown:
                 self._ask(member)
         return {member: self._known[member] for member in members if member in self._known}
 
+    def _is_due(self, member: bytes) -> bool:
+        return time.monotonic() - self._asked.get(member, -inf) >= ASK_SECONDS
+
+    def _ask_all(self, wanted: Collection[bytes]) -> None:
+        for seat, vouched in self.links.request_all(KEY, b"", self.links.index):
+            with suppress(LedgerFedError):  # a faulty member's
+                self.learn(self.links.peers[seat].address, vouched)
+            if self._known.keys() >= {*wanted}:
+                break
+        self._asked |= dict.fromkeys(wanted, time.monotonic())
+
     def _ask(self, member: bytes) -> None:
-        seat = self.seats().get(member)
-        if seat is not None and time.monotonic() - self._asked.get(member, -inf) >= ASK_SECONDS:
+        if member not in self._known and (seat := self.seats().get(member)) is not None:
             with suppress(LedgerFedError):  # it is away, and gets what matters when it asks for it
                 self.learn(member, self.links.request(seat, KEY, b"", self.links.index))
             self._asked[member] = time.monotonic()

@@ -122,3 +122,20 @@ def test_all_fingerprints_go_on_chain_if_the_founder_says_so() -> None:
 def test_what_has_no_name_is_refused() -> None:
     with pytest.raises(InvalidValueError, match="name is a text"):
         replace(DECISIONS, name=" ")
+
+
+def test_the_founder_may_set_the_time_of_a_phase(tmp_path: Path) -> None:
+    path = tmp_path / "federation.toml"
+    write_founder(path, FOUNDER)
+    assert "window_seconds" not in read_founder(path).decisions.document()
+    path.write_text("window_seconds = 600\n" + path.read_text())
+    slow = read_founder(path)
+    found = slow.decisions.configuration(4, 12.0).windows
+    assert (found.commit, found.score, found.certify, found.challenge) == (50, 50, 50, WINDOWS.challenge)
+    assert Decisions.from_document(slow.decisions.document()) == slow.decisions
+    write_founder(copy := tmp_path / "copy.toml", slow)
+    assert read_founder(copy).decisions == slow.decisions
+
+    path.write_text(path.read_text().replace("window_seconds = 600", "window_seconds = 5"))
+    with pytest.raises(ConfigurationError, match=r"window_seconds.*10.*3600.*5"):
+        read_founder(path)

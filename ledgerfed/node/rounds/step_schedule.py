@@ -81,14 +81,15 @@ class StepSchedule:
     def pause(self) -> float:
         """Return the seconds until the next step is due, 0 if it is."""
         node, is_in_round = self._agent.node, self._is_in_round()
+        crowd = crowd_factor(len(self._agent.view.members))
         if not is_in_round and not self.has_unsent_data and self._has_new_data():
             return 0.0
         if not self.is_watching:
             between = min(max(self._hurried, self._quiet()), self._poll) if is_in_round else self._poll
         elif is_in_round or node.signing.silent:
-            between = min(IN_ROUND, self._poll) * crowd_factor(len(self._agent.view.members))
+            between = min(IN_ROUND, self._poll) * crowd
         else:
-            between = AT_REST * self._poll
+            between = AT_REST * self._poll * crowd
         return max(0.0, self._stepped + between - self._clock())
 
     def _due_block(self) -> int:

@@ -41,7 +41,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.store import open_store
 from ledgerfed.store.study_folders import study_folders
 from ledgerfed.store.wakeups import notify
-from ledgerfed.transport.crowd import new_session
+from ledgerfed.transport.crowd import among, new_session
 from ledgerfed.transport.peer import Peer
 from ledgerfed.transport.zenoh_transport import ZenohTransport
 
@@ -74,6 +74,7 @@ def run_node(
             lambda: setup, Failures(control.tell, condition), may_fail=lambda: bool(study_folders(home))
         )
         stack.enter_context(task)
+        stack.enter_context(among(len(setup.file.members)))
         stack.enter_context(control.running(control.stop))
         stack.enter_context(_waking_when_stopped(home, control.stop))
         stack.enter_context(pausing_by(control.pause))

@@ -12,6 +12,7 @@ from typing import Final
 
 from websockets.exceptions import ConnectionClosed
 
+from ledgerfed.transport.crowd import slack
 from ledgerfed.transport.tunnel.admission import ADMITTED, NONCE_BYTES, Claim
 from ledgerfed.transport.tunnel.failures import Cause, DialError
 from ledgerfed.transport.tunnel.outer import Dialled, Target, open_outer
@@ -45,7 +46,7 @@ async def dial(target: Target, credential: Key | bytes) -> Dialled:
 async def _admitted(target: Target, credential: Key | bytes) -> Dialled:
     route, outer, is_admitted = target.route(), None, False
     try:
-        async with asyncio.timeout(OPEN_SECONDS):
+        async with asyncio.timeout(OPEN_SECONDS * slack()):
             outer = await open_outer(target)
             nonce = await outer.recv(decode=False)
             if len(nonce) == NONCE_BYTES:

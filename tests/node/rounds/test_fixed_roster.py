@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from dataclasses import replace
 from functools import partial
@@ -257,3 +258,34 @@ def test_a_sum_that_was_opened_and_never_certified_binds_the_roster_too(study):
     assert "the plan is halted: member 4 left" in found.why(0)
     assert found.world.agents[0].heard() == [1, 2, 3]
     assert not found.world.view().certified
+
+
+def late_opening(found, member, blocks):
+    """Let a member open its update so many blocks after it could."""
+    trainer, chain, could = (agent := found.world.agents[member])._trainer, agent.node.chain, {}
+    opening = trainer.while_scored
+
+    def open_late():
+        if chain.head >= could.setdefault(chain.view.round, chain.head) + blocks:
+            opening()
+
+    trainer.while_scored = open_late
+
+
+def test_a_member_that_needs_most_of_the_window_causes_no_abort(study):
+    found = study()
+    late_opening(found, 3, found.world.config.windows.score * 2 // 3)
+    found.play(1)
+    assert not found.world.view().aborted
+
+
+def test_an_abort_names_the_member_that_was_late(study):
+    found = study()
+    late_opening(found, 3, 3 * found.world.config.windows.score)
+    found.world.run(1)
+    assert len(found.world.view().aborted) == 1
+    said = [one.detail for one in found.world.seen if one.step == "late" and one.index == 0]
+    assert len(said) == 1
+    assert re.fullmatch(
+        r"aborted: member 3 had not opened its update after \d+ s; the validators .*", said[0]
+    )

@@ -18,6 +18,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import ChainPlace, read_place
+from ledgerfed.transport.crowd import slack
 
 EMBEDDED_ID: Final = int.from_bytes(b"LFED", "big")
 EARLIER_ID: Final = 31337
@@ -41,7 +42,7 @@ def move_at(url: str) -> int | None:
     ChainUnreachableError: it does not answer.
     """
     try:
-        told = JsonRpc(url, attempts=1, timeout=ANSWER_SECONDS).call("web3_clientVersion")
+        told = JsonRpc(url, attempts=1, timeout=ANSWER_SECONDS * slack()).call("web3_clientVersion")
     except RpcError:
         return None
     found = _LABEL.fullmatch(str(told))

@@ -252,6 +252,7 @@ class ChainNotes:
         self._pause = SHORTEST_PAUSE
         self._crowd = 1.0
         self._has_warned = False
+        self._is_asked = False
         transport.subscribe(TOPIC, index)
 
     def look(self, place: ChainPlace, *, away: bool) -> ChainPlace:
@@ -270,7 +271,7 @@ class ChainNotes:
                 if author := message.author(members):
                     self._heard[author] = note
                 if self._lacks(note.place, place):
-                    self._pause = SHORTEST_PAUSE
+                    self._pause, self._is_asked = SHORTEST_PAUSE, True
         if self._heard != before:
             place = self._decide(place, own_note)
             own_note = Note.of(place, read_ballot(self._home))
@@ -350,11 +351,17 @@ class ChainNotes:
         if note.place.number or longest < LONGEST_PAUSE:
             self._pause = min(self._pause, longest)
         is_due = self._pause <= longest and time.monotonic() - self._told_at >= self._crowd * self._pause
-        is_as_founded = not (away or note.vote or note.place.number or self._told)
-        if (is_due or note != self._told) and not (is_as_founded and self._transport.crowd_factor > 1):
-            self._pause = 2 * self._pause if note == self._told else SHORTEST_PAUSE
-            self._told, self._told_at = note, time.monotonic()
+        is_as_founded = not (note.vote or note.place.number) and self._transport.crowd_factor > 1
+        if not (is_due or note != self._told) or (is_as_founded and not (away or self._is_asked)):
+            return
+        self._pause = 2 * self._pause if note == self._told else SHORTEST_PAUSE
+        self._told, self._told_at = note, time.monotonic()
+        if is_as_founded and not self._is_asked:  # a call to all would add to the load of a busy host
+            validators = require_founded(self._home).config.committee
+            self._transport.publish_to(TOPIC, self._index, validators, note.to_bytes())
+        else:
             self._transport.publish(TOPIC, self._index, note.to_bytes())
+        self._is_asked = False
 
 
 def name_of(file: FederationFile, address: bytes) -> str:

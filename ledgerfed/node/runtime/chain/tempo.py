@@ -6,7 +6,8 @@ Rules:
   MOST_DOUBLINGS times. A certified round halves it again if it took under a third of the blocks that an abort
   takes;
 - a window to object has the pace of its own round's size, and never grows after an abort. Its blocks come one
-  by one, since members take turns in it. Other empty blocks come together, about once a second;
+  by one, since members take turns in it. Other empty blocks come together: in a round about once a
+  second, and between rounds as many as a second has at the usual pace;
 - a chain that rests makes no block, unless a member's node is of a release that would take it for dead.
 
 The host reads all that from the chain's events, so it also holds for studies that it has no part in.
@@ -92,9 +93,10 @@ class ChainTempo:
         crowd = crowd_factor(max(objecting, default=self.members))
         slowdown = max((one.slowdown(head) for one in contracts), default=1) * crowd
         slowdown = min(slowdown, LONGEST_BLOCK / self._seconds)
+        is_in_round = any(one.sealed_in is not None for one in contracts)
         return Tempo(
             slowdown=slowdown,
-            at_once=1 if objecting else max(1, round(1 / (slowdown * self._seconds))),
+            at_once=1 if objecting else max(1, round(1 / (self._seconds * (slowdown if is_in_round else 1)))),
             idle_seconds=IDLE_SECONDS if self.has_released_member else None,
         )
 

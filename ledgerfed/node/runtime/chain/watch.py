@@ -5,7 +5,8 @@ Rules:
   block is overdue, so it costs nothing while the chain works, and takes no busy reader for a dead chain;
 - the chain is away if it has never answered and a poll has failed, if all polls have failed for
   GRACE_SECONDS, or if no new block has come within its patience;
-- the patience is STILL_SECONDS, or two and a half block times of a slower chain, which may skip a slot;
+- the patience is STILL_SECONDS, or two and a half block times of a slower chain, which may skip a slot.
+  A crowd's embedded chain gets more;
 - an embedded chain makes no blocks while it rests. It only has to answer, unless somebody `expects` blocks.
 """
 
@@ -21,6 +22,7 @@ from statistics import median_low
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.transport.crowd import slack
 
 STILL_SECONDS: Final = 20.0
 GRACE_SECONDS: Final = 5.0
@@ -135,12 +137,12 @@ class ChainWatch:
             if url is not None and self.is_due():
                 pause = ASK_SECONDS
                 try:
-                    self.saw(block_number(JsonRpc(url, attempts=1, timeout=ASK_SECONDS)))
+                    self.saw(block_number(JsonRpc(url, attempts=1, timeout=ASK_SECONDS * slack())))
                 except LedgerFedError as error:
                     self.failed(error)
 
     def _patience(self) -> float:
         pace = median_low(self._gaps) if self._gaps else 0.0
         if self._is_embedded and pace < STILL_SECONDS:
-            return STILL_SECONDS
+            return STILL_SECONDS * slack()
         return max(STILL_SECONDS, _BLOCKS_MISSED * pace)

@@ -29,7 +29,7 @@ from ledgerfed.node.runtime.node_setup import NodeSetup
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.released import keep_released
-from ledgerfed.transport.crowd import crowd_factor
+from ledgerfed.transport.crowd import crowd_factor, slack
 from ledgerfed.transport.peers_note import NOTE_SECONDS, PeersNote
 from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE
 
@@ -160,8 +160,8 @@ class StateReporter:
             self._changed.clear()
             for note in (self, *self._studies.copy()):
                 note.write()
-            self._over.wait(SHORTEST_PAUSE)
-            self._changed.wait(NOTE_SECONDS - SHORTEST_PAUSE)
+            self._over.wait(shortest := SHORTEST_PAUSE * slack())
+            self._changed.wait(NOTE_SECONDS - shortest)
         self.write(stopped=True)
 
     def write(self, *, stopped: bool = False) -> None:

@@ -14,7 +14,9 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_settings import NEW_FEDERATION
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded, require_home
 from ledgerfed.node.runtime.storage.workspace import chain_of
-from ledgerfed.store import open_store
+from ledgerfed.store import Outbox, open_store
+from ledgerfed.store.study_folders import consortium_home
+from ledgerfed.store.workspace import LOCKS
 
 
 @contextmanager
@@ -22,16 +24,25 @@ def owned(directory: Path, rpc: str | None) -> Iterator[tuple[FederationFile, Le
     """Yield a member's federation, its contract with an outbox on disk, and who signs."""
     require_home(directory)
     file, signer = require_founded(directory), own_signer(directory)
-    with chain_of(directory, rpc) as url, owned_contract(url, file, signer, directory / "owner") as ledger:
+    with (
+        chain_of(directory, rpc) as url,
+        owned_contract(url, file, signer, directory / "owner", node=directory) as ledger,
+    ):
         yield file, ledger, signer
 
 
 @contextmanager
-def owned_contract(url: str, file: FederationFile, signer: Signer, outbox: Path) -> Iterator[LedgerGateway]:
-    """Yield a federation's contract, with an outbox in that directory; NotFoundError: it has no owner."""
+def owned_contract(
+    url: str, file: FederationFile, signer: Signer, outbox: Path, node: Path | None = None
+) -> Iterator[LedgerGateway]:
+    """Yield a federation's contract, with an outbox in that directory; NotFoundError: it has no owner.
+
+    It shares the locks of the `node` that has the same key, so that the two never choose one nonce.
+    """
     place = file.federation
     with open_store(outbox) as store:
-        ledger = LedgerGateway.connect(url, place.contract, store.outbox, chain_id=place.chain_id)
+        sent = Outbox(store.database, (outbox if node is None else consortium_home(node)) / LOCKS)
+        ledger = LedgerGateway.connect(url, place.contract, sent, chain_id=place.chain_id)
         if not any(ledger.owner()):
             raise NotFoundError("this federation has no owner, so it never changes")
         ledger.reconcile(signer.address)

@@ -27,6 +27,7 @@ from ledgerfed.ledger.views import Standing
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.rounds.history import after, require_deployment
+from ledgerfed.node.runtime.storage.awaited_documents import await_documents
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.shard_sources import ShardSources
 from ledgerfed.node.runtime.storage.workspace import chain_of, connect
@@ -190,7 +191,7 @@ def read_stored(
     """
     sources = ShardSources(store.directory, store.blobs, earlier)
     if not is_study(store.directory):
-        return read_history(ledger, file.deployed_in, store.blobs.get, sources.get), None
+        return _stored(ledger, store, file.deployed_in, sources, may_end_early=False)
     record = StudyBook(store.directory).record_in(store.directory)
     if (charter := record.charter) is None:
         raise NotFoundError(
@@ -199,19 +200,31 @@ def read_stored(
     for document in (charter, file.config):  # a backup has no blobs
         store.blobs.put(document.to_bytes())
     store.blobs.put(encode_model(file.config.genesis_model()))
-    unread = FederationState(ledger.federation, contract=ledger.contract)
-    told, lacking = _read_chain(ledger, file.deployed_in, unread), None
-    while True:
-        try:
-            history = _history(ledger, told, store.blobs.get, sources.get, sources.has)
-        except _LackingError as error:
-            lacking = error.certified.round
-            told = _until(ledger, unread, told[1], error.certified.at.block_number - 1)
-        else:
-            break
+    history, lacking = _stored(ledger, store, file.deployed_in, sources, may_end_early=True)
     if lacking is not None:
         _log.warning("this site lacks the documents of round %d; the history ends before it", lacking)
     return replace(history, answers=later_answers(charter, record.answers)), lacking
+
+
+def _stored(
+    ledger: LedgerGateway, store: Store, deployed_in: int, sources: ShardSources, *, may_end_early: bool
+) -> tuple[FederationHistory, int | None]:
+    """Return the history and the first round that it lacks, after waiting once for a running node."""
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    told, lacking, has_waited = _read_chain(ledger, deployed_in, unread), None, False
+    while True:
+        try:
+            return _history(ledger, told, store.blobs.get, sources.get, sources.has), lacking
+        except _LackingError as error:
+            if not has_waited:
+                later = [one for one in standing_certificates(told[1]) if one.round >= error.certified.round]
+                await_documents(store, later)
+                has_waited = True
+            elif may_end_early:
+                lacking = error.certified.round
+                told = _until(ledger, unread, told[1], error.certified.at.block_number - 1)
+            else:
+                raise
 
 
 def _until(ledger: LedgerGateway, unread: FederationState, events: Sequence[LedgerEvent], last: int) -> _Told:

@@ -77,7 +77,7 @@ class _Agreement:
         self._control = replace(running.control, stop=self.over)
         self._book = StudyBook(running.home)
         self.bundles = FinalBundles(running.setup.rpc, self._control)
-        self.rosters = RosterWatch(running.home, running.setup.rpc, self._control)
+        self.rosters = RosterWatch(running.home, running.ledger.rpc, self._control)
         self._exchange = StudyExchange(
             self._book,
             running.transport,

@@ -79,13 +79,13 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     if running.ledger.block_number() < start.block:
         raise NotFoundError(f"the chain has not reached the block {start.block} of {record.name!r} yet")
     config = configuration_of(charter)
-    ledger = LedgerGateway.connect(running.setup.rpc, study.contract, chain_id=study.chain_id)
+    ledger = LedgerGateway.connect(running.ledger.rpc, study.contract, chain_id=study.chain_id)
     if not ledger.contract.quorum_governs:
         raise VerificationError(f"{record.name!r} has an old contract, which no quorum governs; leave it")
     events, members = ledger.read_events(start.block, start.block), charter.members
     transcript = require_as_chartered(events, study, config, members)
     require_self_owned(
-        running.setup.rpc,
+        ledger.rpc,
         events[0].at,
         config,
         members,

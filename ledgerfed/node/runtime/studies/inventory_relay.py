@@ -23,7 +23,7 @@ from ledgerfed.transport import InProcessTransport
 from ledgerfed.transport.node_transport import NodeTransport
 
 REPEAT_SECONDS: Final = 60.0
-"""Times the crowd's factor; a validator repeats to all four times as often."""
+"""Times the crowd's factor; the first validator repeats four times as often."""
 
 
 class InventoryRelay:
@@ -32,6 +32,7 @@ class InventoryRelay:
     def __init__(self, transport: InProcessTransport, topic: str, index: int) -> None:
         self._transport, self._topic, self._index = transport, topic, index
         self._news: object = None
+        self._judged: object = None
         self._said_at = -inf
 
     def say(self, inventory: bytes, records: Sequence[StudyRecord], committee: Collection[int]) -> None:
@@ -40,10 +41,14 @@ class InventoryRelay:
         assert isinstance(transport, NodeTransport)
         addresses = [peer.address for peer in transport.peers]
         own = addresses[self._index]
+        is_first = self._index == min(committee, default=None)
+        is_due = now - self._said_at >= REPEAT_SECONDS * transport.crowd_factor / (4 if is_first else 1)
+        if (inventory, is_validator) == self._judged and not is_due:
+            return
+        self._judged = inventory, is_validator
         news = [_public_news(one) for one in records if is_validator]
         news += filter(None, (_own_news(one, own) for one in records))
-        between = REPEAT_SECONDS * transport.crowd_factor / (4 if is_validator else 1)
-        if news == self._news and now - self._said_at < between:
+        if news == self._news and not is_due:
             return
         proposers = {one.proposal.author for one in records if one.stage is Stage.PROPOSED}
         asks_all = self._news is None and own in proposers

@@ -20,7 +20,7 @@ from typing import Final
 
 from ledgerfed.errors import ChainAwayError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.rpc import pausing_by
+from ledgerfed.ledger.rpc import JsonRpc, pausing_by
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
@@ -37,7 +37,7 @@ LOOK_SECONDS: Final = 5.0
 class RosterWatch:
     """Reads the contracts of the consortium whose directory is `home`."""
 
-    def __init__(self, home: Path, rpc: str, control: Control) -> None:
+    def __init__(self, home: Path, rpc: JsonRpc, control: Control) -> None:
         self._home, self._rpc, self._control = home, rpc, control
         self._book, self._lock = StudyBook(home), threading.Lock()
         self._rosters = self._noted() or {}
