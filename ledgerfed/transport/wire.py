@@ -42,6 +42,7 @@ import zenoh
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.transport import zenoh_threads
 from ledgerfed.transport.connections import CAN_END, Connection, shut_down, stop_listening
+from ledgerfed.transport.crowd import slack
 from ledgerfed.transport.envelope import EVERYONE
 from ledgerfed.transport.in_process import MAX_MESSAGE_BYTES
 from ledgerfed.transport.stalls import StallWatch, Waits
@@ -324,7 +325,7 @@ class Wire:
                 declared.undeclare()
 
     def _take(self, message: zenoh.Sample | zenoh.Query) -> None:
-        self._heard, self._patience = time.monotonic(), RECONNECT_SECONDS
+        self._heard, self._patience = time.monotonic(), RECONNECT_SECONDS * slack()
         with self._waits.noted():  # the next message waits for this one
             self._hear(message)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from io import BytesIO
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 
 MAX_FETCHED_BYTES = 1 << 24
 """The longest document whose hash can stand on the ledger."""
-BATCH_SECONDS = 5.0
+BATCH_SECONDS, TRIES_BEFORE_ALL = 5.0, 8
 MOST_KEPT, LONGEST_KEPT = 32, 1 << 18
 
 
@@ -48,11 +49,12 @@ class Fetcher:
         self._missed: dict[bytes, int] = {}
         self._held: set[tuple[bytes, int]] = set()
         self._named: dict[Opening, tuple[bytes, ...]] = {}
+        self._busy = Counter[bytes]()
 
     def begin_round(self) -> None:
         """Forget which hashes nobody had, and which were here."""
         self._missed, self._held, self._named = {}, set(), {}
-        self._documents = {}
+        self._documents, self._busy = {}, Counter()
         self.shards.begin_round()
 
     def _document(self, digest: bytes) -> bytes:
@@ -90,6 +92,17 @@ class Fetcher:
         first = validators[own % len(validators)] if author is None and validators else author
         if first is not None and first != own and digest not in self._missed:
             yield self.ask(first, BLOB, digest, at_most)
+        if self._chain.is_light(self._transport) and self._transport.crowd_factor > 1:
+            is_one_busy = False
+            for peer in validators:
+                try:
+                    yield self._transport.request(peer, BLOB, digest, own)
+                except LedgerFedError:
+                    is_one_busy = True
+            if is_one_busy:
+                self._busy[digest] += 1
+                if self._busy[digest] % TRIES_BEFORE_ALL:  # a crowd that asks all makes the validators busier
+                    return
         for peer, answer in self._transport.request_all(BLOB, digest + ANYBODY, own):
             yield self.ask(peer, BLOB, digest, at_most) if answer == digest else answer
 
