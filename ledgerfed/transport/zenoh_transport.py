@@ -460,7 +460,9 @@ class ZenohTransport(NodeTransport):
             if now - asked >= between:
                 self._greet(EVERYONE)
                 pause, asked = min(2 * pause, LONGEST_PAUSE), now
-            if self._news.wait(asked + between - now if is_quiet else min(pause, renewal) * max(1.0, members / MANY)):
+            if self._news.wait(
+                asked + between - now if is_quiet else min(pause, renewal) * max(1.0, members / MANY)
+            ):
                 self._closed.wait(SETTLE_SECONDS * crowd)
                 self._news.clear()
                 pause, asked, renewal = FIRST_PAUSE, asked if is_quiet else -inf, RENEW_SECONDS

@@ -150,13 +150,14 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
-@pytest.mark.ci
+@pytest.mark.parametrize("host", [pytest.param("today", marks=pytest.mark.ci), "released"])
 @pytest.mark.parametrize("stored", CONSORTIA, ids=str)
-def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored):
+def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored, host):
     folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
+    first_two = (TODAY, program) if host == "today" else (program, TODAY)
     unpack(folder, stored)
     with running(folder) as clinics:
-        for name, version in zip(NAMES, (TODAY, program, TODAY, program), strict=True):
+        for name, version in zip(NAMES, (*first_two, TODAY, program), strict=True):
             clinics.start(name, version)
         for name in NAMES:
             hear(clinics, name, "converged", RUNNING)
@@ -166,7 +167,7 @@ def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_rel
         for name in NAMES:
             hear(clinics, name, "certified", WAITING, round=2)
         for study in (FINISHED, RUNNING):
-            TODAY("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
+            first_two[0]("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
     for study in (FINISHED, RUNNING):
         bundle = tmp_path / f"{study}.zip"
         before, now = map(certified, (answers(stored)[f"verify {study}"], TODAY("audit", "verify", bundle)))

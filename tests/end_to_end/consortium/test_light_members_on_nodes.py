@@ -21,8 +21,14 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1500)]
 TESTS = Path(__file__).parents[2]
 LIGHT = "mid"
-FOUR_SEATS = sys.executable, "-c", f"import ledgerfed.membership.defaults as d; d.MAX_COMMITTEE = 4; {MAIN}"
-"""By default it takes fourteen members until one is outside the committee."""
+SEATS = """
+from ledgerfed.membership import defaults
+defaults.MAX_COMMITTEE = 4
+from ledgerfed.membership import secure_defaults
+secure_defaults.HOLDERS = 4
+"""
+FOUR_SEATS = sys.executable, "-c", SEATS + MAIN
+"""By default a committee has thirteen seats, or seven with secure sums."""
 
 
 class FiveSites(Sites):
@@ -43,7 +49,7 @@ class FiveSites(Sites):
         self.typed(first, f"study propose {study} {own(first)} {settings} --purpose Try")
         for name in others:
             self.hear(name, "proposed", study)
-            self.done(name, "study", "approve", study, *shlex.split(own(name)), "--yes")
+            self.typed(name, f"study approve {study} {own(name)} --yes")
         self.hear(LIGHT, "certified", study, 600)
         folder = self.home(LIGHT) / "studies" / study
         file = require_founded(folder)
