@@ -53,7 +53,10 @@ def rounds_of(node: Running):
 
 
 def test_two_commands_of_each_partner_replace_the_founder_and_no_node_restarts(sites):
-    move, remove = re.findall(r"```sh\n\s*ledgerfed (.*)\n\s*```", PAGE.read_text("utf-8"))
+    commands = re.findall(r"```sh\n\s*ledgerfed (.*)\n\s*```", PAGE.read_text("utf-8"))
+    move, remove = (
+        next(one for one in commands if one.startswith(word)) for word in ("chain move", "remove")
+    )
     address = f"127.0.0.1:{free_ports(3, sites.root / 'south')}"
     points = json.loads(sites.done("west", "status", "--json"))["single_points_of_failure"]
     (advice,) = (point["remedy"] for point in points if point["kind"] == "chain-host")

@@ -97,7 +97,7 @@ def test_a_node_knows_whose_part_of_the_step_under_way_has_come(world) -> None:
 def test_only_the_committee_is_waited_for_when_an_outcome_is_to_be_signed(new_world) -> None:
     world = new_world(config={"depth": 3}, nodes=5)
     world.start()
-    agent = world.agents[4]
+    agent = world.agents[3]
     awaited: dict[Phase, set[int]] = {}
 
     def note_down() -> bool:
