@@ -89,9 +89,9 @@ test-all: system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(A
 
 # conda-forge has no squid, so these come from the system's packages.
 system-programs:
-	@for name in squid security_file_certgen socat ip openssl nginx; do \
+	@for name in squid security_file_certgen socat ip openssl nginx Rscript; do \
 		PATH="$$PATH:/usr/sbin:/usr/lib/squid" command -v $$name > /dev/null || { \
-		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl nginx"; exit 1; }; done
+		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl nginx r-cran-reticulate r-cran-survival"; exit 1; }; done
 
 # Image networks against timm, with the published weights. PyTorch and torchvision take about 5 GB.
 test-timm: $(VENV)/timm/installed

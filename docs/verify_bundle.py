@@ -2346,14 +2346,26 @@ class PlanRun:
         """Give each running analysis its part of a sum; `declared` has votes by registry index."""
         self.sums.append({"total": total, "declared": declared})
         rest, votes = iter(total), [*map(iter, declared)]
+        taken = self.next_asks()
         self.asks.pop("salt", None)  # its total is the last, and is not read
-        for k, ask in [*self.asks.items()]:
+        for k, ask in (pair for pair in taken.items() if pair[0] != "salt"):
             pulls = sum(one["kind"] == "pull" for one in ask["quantities"])
             values = read_totals(ask["quantities"], rest, max(self.sizes))
             self.answer(k, (values, [[*islice(own, pulls)] for own in votes]))
 
+    def next_asks(self):
+        """Return the asks that fit into one sum, in the plan's order; the salt has its place in any case."""
+        salt, taken = {k: ask for k, ask in self.asks.items() if k == "salt"}, {}
+        for k, ask in (pair for pair in self.asks.items() if pair[0] != "salt"):
+            wanted = [one for own in (taken | salt | {k: ask}).values() for one in own["quantities"]]
+            integers = sum(one["size"] * (1 + (one["kind"] == "real")) for one in wanted)
+            blocks = sum({"real": 2, "pull": one["size"]}.get(one["kind"], 1) for one in wanted)
+            taken |= {k: ask} if not taken or (integers <= 2**14 and blocks <= 2**10) else {}
+        return taken | salt
+
     def progress(self):
-        return {"sizes": self.sizes, "sums": self.sums, "asks": [*self.asks.values()], "tables": self.tables}
+        asks = [*self.next_asks().values()]
+        return {"sizes": self.sizes, "sums": self.sums, "asks": asks, "tables": self.tables}
 
 
 def continued(run, config, at):
@@ -2389,7 +2401,10 @@ def planned_sum(turn, config, evidence, manifest, openings, blobs, home):
     """Check a round's sum over the whole roster, advance the plan by it, and return the model's hash."""
     at = f"round {turn['number']}"
     run = turn["run"] = continued(turn["run"], config, at)
-    quantities, largest = [one for ask in run.asks.values() for one in ask["quantities"]], max(run.sizes)
+    quantities, largest = (
+        [one for ask in run.next_asks().values() for one in ask["quantities"]],
+        max(run.sizes),
+    )
     need(quantities, f"{at} has a sum that the plan does not ask for")
     roster = [index for index, size in enumerate(run.sizes) if size]
     same(f"the roster of {at}", evidence["opened"]["roster"] if "opened" in evidence else roster, roster)
@@ -2596,6 +2611,51 @@ def exact_quartiles(columns, shown, off_grid, groups):
         shown[j].update(is_exact=True, quartiles=[quartiles_of_score(n, values, own) for n, own in lines])
 
 
+def parts_of_values(a, b):
+    return sorted({a, a + 1, *(start for start, _ in parts_of(a, b, 10)), b})
+
+
+def searched_quartiles(columns, shown, groups):
+    """Split the cells that hold a rank, until each is narrow. A place is (a, b, its rows, the rank in it)."""
+
+    def place(ends, counts, rank):
+        k = bisect_right([*accumulate(counts)], rank)
+        return ends[k], ends[k + 1], counts[k], rank - sum(counts[:k])
+
+    def is_wide(j, a, b):
+        sd = isqrt(int(Fraction(shown[j]["variance"][-1] or 0) * 10**12))
+        return b - a > max(1, min(abs(a), abs(b), 10 * sd) // 2000)
+
+    def quartile(j, group, rank, rest):
+        low, high = (places[j, min(group, last), one][0] for one in (rank, rank + bool(rest)))
+        return as_figure((low + Fraction(rest, 4) * (high - low)) * MILLIONTH)
+
+    numeric, last, places = [j for j, one in enumerate(columns) if one.is_numeric], groups * (groups > 1), {}
+    for j in numeric:
+        ends = [int(x * 10**6) + (k == 32) for k, x in enumerate(columns[j].edges)]
+        for group, counts in enumerate(shown[j]["counts"][: last + 1]):
+            ranks = (((sum(counts) - 1) * q + up) // 4 for q in (1, 2, 3) for up in (0, 3) if any(counts))
+            places |= {(j, group, rank): place(ends, counts, rank) for rank in ranks}
+    while cells := sorted({(j, g, a, b) for (j, g, _), (a, b, *_) in places.items() if is_wide(j, a, b)}):
+        ends = {cell: parts_of_values(*cell[2:]) for cell in cells[:256]}
+        quantity = "count", sum(len(own) - 1 for own in ends.values()), isqrt(2 * len(numeric)) + 1
+        (totals,), _ = yield asked("parts", [quantity], [number for cell in ends for number in cell])
+        rest = iter(totals)
+        tallies = {cell: [*islice(rest, len(own) - 1)] for cell, own in ends.items()}
+        for key, (a, b, rows, rank) in places.items():
+            if (cell := (*key[:2], a, b)) in ends:
+                ends_if(min(tallies[cell]) < 0 or sum(tallies[cell]) != rows, "inconsistent")
+                places[key] = place(ends[cell], tallies[cell], rank)
+    for j in numeric:
+        found = [
+            [quartile(j, group, *divmod((sum(counts) - 1) * q, 4)) for q in (1, 2, 3)]
+            if any(counts)
+            else None
+            for group, counts in enumerate(shown[j]["counts"])
+        ]
+        shown[j].update(is_exact=True, quartiles=found)
+
+
 def table_one(plan, analysis, table):
     names = group_names(plan, analysis["by"])
     variables = [codebook_entry(plan, name) for name in analysis["columns"]]
@@ -2613,13 +2673,18 @@ def table_one(plan, analysis, table):
     numbers = [number for column in columns for number in (column.cells, *column.cell_of)]
     quantities = [("count", len(names) + 1, 1), *(one for own in wanted for one in own)]
     grids = 3 * sum(column.is_numeric for column in columns) * ("round_to" in plan)
-    quantities += [spread("count", grids)] * bool(grids)
+    further = len(columns) + 2 if "rules" in plan else grids
+    quantities += [spread("count", further)] * bool(further)
     ((*sizes, left_out), *totals), _ = yield asked("counts", quantities, numbers)
     ends_if(min(sizes) < 0 or left_out < 0, "inconsistent")
     rest = iter(totals)
     shown = [one.table([next(rest) for _ in own], sizes) for one, own in zip(columns, wanted, strict=True)]
-    if grids:
-        ends_if(min(totals[-1]) < 0, "inconsistent")
+    ends_if(further and min(totals[-1]) < 0, "inconsistent")
+    if "rules" in plan:
+        shown = [one | {"members": m} for one, m in zip(shown, totals[-1], strict=False)]
+        yield from searched_quartiles(columns, shown, len(names))
+        table.update(members=totals[-1][-2], patients=totals[-1][-1])
+    elif grids:
         yield from exact_quartiles(columns, shown, totals[-1], len(names))
     table.update(rows=sum(sizes), left_out=left_out, groups=[*sizes, sum(sizes)], columns=shown)
 
@@ -2673,7 +2738,7 @@ def life_table(edges, groups, has_entry, more=()):
 
     spans = [*pairwise([-1, *map(int, edges)])]
     counts, rest = yield from life_counts("life", spans, groups, has_entry, more)
-    ends_if(rest and rest[0][0] < 0, "inconsistent")
+    ends_if(rest and min(rest[0]) < 0, "inconsistent")
     cells = [(*span, False, own) for span, own in zip(spans, counts, strict=True)]
     for _ in range(4):
         doubts = [*doubts_of(cells)]
@@ -2739,23 +2804,79 @@ def compared_groups(excess, variance):
     return test if test["df"] else test | {"chi2": None}
 
 
+def life_numbers(cells):
+    lines = ([b, int(is_tied), *(n for own in counts for n in own)] for _, b, is_tied, counts in cells)
+    return [len(cells), *(number for line in lines for number in line)]
+
+
+def propensity_of(plan, analysis, table):
+    """Fit an analysis's propensity model, if it has one; return its coefficients as numbers."""
+    if "propensity" not in analysis:
+        return []
+    own = table["propensity"] = new_table(analysis["propensity"], "glm")
+    fit = Regressed(plan, analysis["propensity"], own, "propensity-")
+    try:
+        yield from fit.fit()
+        yield from fit.open_cross()
+    except Ended as end:
+        own.update(status=end.args[0], about=end.args[1])
+    table.update({key: own[key] for key in ("sums", "matrices") if key in table})
+    ends_if("params" not in own, own["status"])
+    return shifted(fit.theta)
+
+
+def fates_of(analysis, cells, context, table):
+    """Ask for the events of interest and the weights in each block, and write `blocks` and `capped`."""
+    is_weighted, groups = "weights" in analysis or "propensity" in analysis, range(len(cells[0][3]))
+    blocks = [
+        (g, *one[:3], *one[3][g][1:]) for g in groups for one in blocks_of_life(cells) if any(one[3][g][1:])
+    ]
+    entries = [
+        (k, fate)
+        for k, (*_, d, c) in enumerate(blocks)
+        for fate, is_asked in enumerate((c and is_weighted, d, d and is_weighted and "competing" in analysis))
+        if is_asked
+    ]
+    rows, sums, capped, lines = {}, {}, 0, [[] for _ in groups]
+    for part, start in enumerate(range(0, len(entries), 1024)):
+        own = entries[start : start + 1024]
+        quantities = [("count", len(own), 1)] + [("real", 2 * len(own), 2), ("count", 1, 1)] * is_weighted
+        (counts, *more), _ = yield asked("fates", quantities, [*context, *life_numbers(cells), part])
+        rows.update(zip(own, counts, strict=True))
+        if is_weighted:
+            sums.update(zip(own, chunks(fine(more[0]), 2), strict=True))
+            capped = more[1][0]
+    for k, (g, start, end, is_tied, d, c) in enumerate(blocks):
+        ends_if(not 0 <= (events := rows.get((k, 1), 0)) <= d, "inconsistent")
+        times = (as_figure(time * MILLIONTH) for time in (max(0, start), end))
+        weights = [[*map(fine_figure, sums.get((k, fate), (0, 0)))] for fate in range(3)]
+        lines[g].append([*times, is_tied, [c, events, d - events], *[weights] * is_weighted])
+    table.update(blocks=lines, capped=capped)
+
+
 def survival_curves(plan, analysis, table):
     groups, edges = len(group_names(plan, analysis["by"])), [*map(int, analysis["edges"])]
-    more = [("count", 1, 1), ("real", groups, 2), ("real", triangular(groups), 1)]
-    cells, ((left_out,), excess, variance) = yield from life_table(edges, groups, False, more)
+    context = yield from propensity_of(plan, analysis, table)
+    is_adjusted = bool(analysis.keys() & {"competing", "weights", "propensity"})
+    more = [("count", 3, 2) if "rules" in plan else ("count", 1, 1)]
+    more += [("real", groups, 2), ("real", triangular(groups), 1)] * (not is_adjusted)
+    cells, (counts, *by_member) = yield from life_table(edges, groups, False, more)
+    if is_adjusted:
+        yield from fates_of(analysis, cells, context, table)
     blocks = [*blocks_of_life(cells)]
     bins = [[*own] for _, own in groupby(blocks, lambda block: max(1, bisect_right(edges, block[1] - 1)))]
     curves, times = [curve_of(bins, k) for k in range(groups)], [as_figure(x * MILLIONTH) for x in edges]
     table.update(
         {key: [curve[key] for curve in curves] for key in curves[0]},
         rows=column_sums(blocks[0][3])[0],
-        left_out=left_out,
         common=times,
         edges=[times] * groups,
         beyond=[0] * groups,
-        stratified=compared_groups(fine(excess), symmetric(fine(variance))),
-        **compared_groups(*pooled_log_rank(blocks, groups)),
     )
+    table.update(zip(("left_out", "members", "patients"), counts, strict=False))
+    if not is_adjusted:
+        stratified = compared_groups(fine(by_member[0]), symmetric(fine(by_member[1])))
+        table.update(compared_groups(*pooled_log_rank(blocks, groups)), stratified=stratified)
 
 
 def kaplan_meier(at_risk, cells):
@@ -2949,6 +3070,15 @@ def partial_inverse(matrix, columns):
     return kept, found[0]
 
 
+def inverse_without(matrix, d, dropped):
+    """Return what `swept_inverse` does for the other columns, with zeros in place of the dropped ones."""
+    kept = [j for j in range(d) if j not in dropped]
+    inverse, failed = swept_inverse(part_of(matrix, kept), len(kept))
+    if inverse is None:
+        return None, kept[failed]
+    return dict.fromkeys(upper_pairs(d), 0) | {(kept[i], kept[j]): x for (i, j), x in inverse.items()}, None
+
+
 def score_test(excess, variance, columns):
     kept, inverse = partial_inverse(variance, columns)
     statistic = max(0, fine_form(inverse, [excess[j] for j in kept]))
@@ -3008,6 +3138,7 @@ class Regressed:
         self.bins, self.k = 0, (self.effects == "random") * (1 + (self.family == "gaussian"))
         self.context, self.t, self.is_exact, self.events = [], 0, False, None
         self.dispersion = self.scale = self.mean_weight = FINE
+        self.may_drop, self.dropped, self.earlier = "rules" in plan, {}, None
         self.has_cross = "rules" in plan and plan["min_cell"] > 1
         indicators = [term["is_indicator"] for term in self.terms[self.has_intercept :]]
         self.numeric = [
@@ -3048,10 +3179,22 @@ class Regressed:
             "cox": [("real", d, 2 * r), ("real", entries, d), ("count", 1, 1)],
         }[self.family]
 
+    def inverted(self, matrix, size):
+        return inverse_without(matrix, size, {self.bins + j for j in self.dropped})
+
     def invert(self, matrix):
-        self.inverse, failed = swept_inverse(matrix, self.bins + self.d)
+        """Set the inverse; of the first matrix, after dropping the slopes that are empty or aliased."""
+        slopes = self.slopes() if self.may_drop and not self.t else ()
+        for j in (j for j in slopes if matrix[j, j] <= floor_of(0)):
+            self.dropped.setdefault(j - self.bins, "empty")
+        while (found := self.inverted(matrix, self.bins + self.d))[1] in slopes:
+            self.dropped[found[1] - self.bins] = "aliased"
+        self.inverse, failed = found
+        if failed is None and slopes and len(self.dropped) == len(slopes):
+            failed = slopes[0]
         if failed is not None:
             raise Ended("no-convergence" if self.t else "collinear", self.about(failed))
+        self.p = self.d - len(self.dropped) + (self.table["members"] if self.effects == "fixed" else 0)
 
     def derivatives(self, theta, has_matrix=True, term=0):
         """Return the gradient at `theta`, the inverse or else the column to blame, and if it is exact."""
@@ -3063,7 +3206,7 @@ class Regressed:
             return gradient, None, None, False
         gradient, matrix, *held = yield from self.ask("matrix", self.of_matrix(), shifted(theta))
         is_held = (self.family == "poisson" or self.is_common) and any(map(any, held))
-        return gradient, *swept_inverse(symmetric(matrix), len(theta)), not is_held
+        return gradient, *self.inverted(symmetric(matrix), len(theta)), not is_held
 
     def mixed(self, theta):
         d, k, v = self.d, self.k, max(0, theta[-1])
@@ -3074,19 +3217,19 @@ class Regressed:
         quantities = [*(("real", size, bound) for size in sizes), ("count", 1, 1)]
         g, *triangles, (held,) = yield from self.ask("mixed", quantities, shifted(theta + a))
         observed, expected, *restricted = map(symmetric, triangles)
-        (of_terms, failed), (of_variances, _) = swept_inverse(observed, d), swept_inverse(expected, k)
+        (of_terms, failed), (of_variances, _) = self.inverted(observed, d), swept_inverse(expected, k)
         if None in (of_terms, of_variances):
             return [0] * (d + k), None, d if failed is None else failed, False
         z = v * FINE // a[-1]
         for matrix in restricted:
             trace = sum(fine_dot(line_of(of_terms, j, d), line_of(matrix, j, d)) for j in range(d))
-            g[d] += (d * FINE - trace * z // FINE) // 2
+            g[d] += ((d - len(self.dropped)) * FINE - trace * z // FINE) // 2
             g[-1] += trace // 2
         inverse = (
             dict.fromkeys(observed, 0) | of_terms | {(i + d, j + d): x for (i, j), x in of_variances.items()}
         )
         if z > FINE >> 32 and fine_form(of_variances, g[d:]) < FINE:
-            whole, _ = swept_inverse(observed, d + k)
+            whole, _ = self.inverted(observed, d + k)
             inverse = whole if whole and z + fine_times(whole, g)[-1] > 0 else inverse
         g[-1] += max(0, -z - fine_times(inverse, g)[-1]) * FINE // inverse[d + k - 1, d + k - 1]
         inverse = {(i, j): a[i] * a[j] * value >> 256 for (i, j), value in inverse.items()}
@@ -3119,8 +3262,7 @@ class Regressed:
             self.units[1][j] = 2 * unit * FINE // max(2 * FINE, fine_root(inflation))
 
     def steps(self):
-        if "propensity" in self.analysis:
-            yield from self.weigh_by_propensity()
+        self.context += yield from propensity_of(self.plan, self.analysis, self.table)
         if self.is_common or self.methods.get("ph_test") == "km":
             yield from self.open_life_table()
         yield from self.fit()
@@ -3157,19 +3299,6 @@ class Regressed:
                 "is_binary": is_binary,
             }
 
-    def weigh_by_propensity(self):
-        model = self.analysis["propensity"]
-        table = self.table["propensity"] = new_table(model, "glm")
-        fit = Regressed(self.plan, model, table, "propensity-")
-        try:
-            yield from fit.fit()
-            yield from fit.open_cross()
-        except Ended as end:
-            table.update(status=end.args[0], about=end.args[1])
-        self.table.update(sums=table["sums"], matrices=table["matrices"])
-        ends_if("params" not in table, table["status"])
-        self.context += shifted(fit.theta)
-
     def open_life_table(self):
         strata = self.methods.get("strata", []) * self.is_common
         groups = prod(len(group_names(self.plan, column)) for column in strata)
@@ -3181,9 +3310,7 @@ class Regressed:
                 reply = yield ask
         except StopIteration as end:
             cells, _ = end.value
-        self.context.append(len(cells))
-        for _, b, is_tied, counts in cells:
-            self.context += [b, int(is_tied), *(number for own in counts for number in own)]
+        self.context += life_numbers(cells)
         if not self.is_common:
             return
         most = max(4, (32 if self.is_weighted else 16) // groups)
@@ -3215,6 +3342,7 @@ class Regressed:
             self.begin_at_zero(self.scaled(values[0]), symmetric(self.scaled(values[1])), outcomes)
         if self.k or self.family != "gaussian":
             yield from self.climb()
+        more |= self.without_estimates()
         if not self.has_flags:
             has_events = self.family in ("binomial", "cox") and self.analysis["guards"]
             self.events = self.table["cells"][0] if has_events else None
@@ -3223,10 +3351,33 @@ class Regressed:
             params[0] += twice_the_middle(self.analysis["outcome"]) * MILLIONTH / 2
         self.table.update(more, params=[*map(as_figure, params)], events=self.events)
 
+    def without_estimates(self):
+        """Return the key that names the terms which are not estimable, if there are any."""
+        reasons = dict(self.dropped)
+        if self.earlier:
+            for j, (line, _) in enumerate(self.user_units()):
+                now, earlier = (
+                    dot(self.times_inverse(line, one), line) for one in (self.inverse, self.earlier)
+                )
+                reasons |= {j: "separated"} if 2 * now > 3 * earlier else {}
+        if self.earlier and not self.prefix:
+            is_left = any(j not in reasons for j in range(self.has_intercept, self.d))
+            ends_if(not is_left, "separation", self.table["about"])
+            self.table.update(status="done", about="")
+        return (
+            {"not_estimable": [{"term": j, "reason": reasons[j]} for j in sorted(reasons)]} if reasons else {}
+        )
+
     def check_rows(self, cells, n, left_out):
         self.table.update(rows=n, left_out=left_out)
-        for guard, rows in zip(self.analysis["guards"], cells, strict=False):
+        outcome, guards = self.analysis["outcome"], self.analysis["guards"]
+        is_count = self.family == "poisson" and (outcome["low"], outcome["high"]) != ("0", "1000000")
+        needed = guards[: 1 if is_count or self.family == "cox" else 2] if self.may_drop else guards
+        for guard, rows in zip(needed, cells, strict=False):
             ends_if(not rows, "too-few", guard)
+        for category in self.analysis.get("categories", []):
+            if level := next((k for k, guard in enumerate(category["guards"]) if cells[guard]), 0):
+                self.dropped |= dict.fromkeys(category["terms"][level - 1], "reference")
         self.n, self.p = n, self.d + (self.table["members"] if self.effects == "fixed" else 0)
         ends_if(n <= self.p or n < self.plan["rows_per_column"] * self.d, "too-many-columns")
 
@@ -3240,7 +3391,11 @@ class Regressed:
     def open_first(self, first, numbers):
         """Return the totals of the first point, the scaled sum of the outcomes, and the balance."""
         analysis, terms = self.analysis, self.methods.get("heterogeneity", [])
-        counts = len(analysis["guards"]) + len(analysis.get("cross_table", [])) + 2, 3 + len(terms)
+        by_patient = "by_patient" in self.methods
+        counts = (
+            len(analysis["guards"]) + len(analysis.get("cross_table", [])) + by_patient + 2,
+            3 + len(terms),
+        )
         quantities = [*first, *(spread("count", size) for size in counts), ("real", 2, 2)]
         if "propensity" in analysis:
             quantities.append(spread("real", 6 * len(analysis["propensity"]["terms"]) - 2))
@@ -3251,6 +3406,7 @@ class Regressed:
         (*cells, n, left_out), (m, idle, capped, *self.estimates), (w, o), *balance = values[len(first) :]
         ends_if(min(*cells, n, left_out, m, idle, capped, *self.estimates) < 0, "inconsistent")
         ends_if(m > 1024 or any(k > m for k in self.estimates), "inconsistent")
+        self.table.update({"patients": cells.pop()} if by_patient else {})
         self.table.update(cells=cells, members=m, idle=idle, capped=capped)
         self.check_rows(cells, n, left_out)
         ends_if((self.k or self.errors == "cluster") and m < self.least, "too-few-sites")
@@ -3258,7 +3414,9 @@ class Regressed:
             ends_if(w <= 0, "inconsistent")
             largest = int(analysis["weights"]["high"]) * MILLIONTH if "weights" in analysis else 1024
             self.scale, self.mean_weight = n * FINE**2 // w, max(1, w * largest // n)
-        return values, *self.scaled([o]), {"balance": [*map(fine_figure, *balance)]} if balance else {}
+        more = {"balance": [*map(fine_figure, *balance)]} if balance else {}
+        more |= {"means": [fine_figure(total, Fraction(1, n)) for total in self.of_values[1]]} if size else {}
+        return values, *self.scaled([o]), more
 
     def begin_at_zero(self, gradient, information, o):
         weight = o * (self.n * FINE - o) // (self.n * FINE) if self.family == "binomial" else self.most * o
@@ -3309,6 +3467,7 @@ class Regressed:
 
     def climb(self):
         plateau = before = None  # the decrement of the point before, if that is exact and its move long
+        exact_before = None
         while True:
             t, left, (s, decrement, reach, move, stride, term) = self.t, self.left, self.step()
             limits = (reach * 2**6, decrement * reach**2 * 2**14), (move * 2**8, decrement * 2**11)
@@ -3316,7 +3475,16 @@ class Regressed:
             if is_settled and min(map(max, (*limits, (stride * 2**8, decrement * 2**16)))) < 1:
                 break
             now = decrement if self.is_exact and 2 * move >= 1 else None
-            if None not in (now, plateau) and all(4 * one < 1 and one < 8 * now for one in (now, plateau)):
+            if self.may_drop and self.is_exact and exact_before and self.runs_off(decrement, *exact_before):
+                self.earlier = exact_before[1]
+                self.table.update(status="separation", about=self.about(term))
+                break
+            exact_before = (decrement, self.inverse) if self.is_exact else None
+            if (
+                not self.may_drop
+                and None not in (now, plateau)
+                and all(4 * one < 1 and one < 8 * now for one in (now, plateau))
+            ):
                 ends_if(not self.prefix, "separation", self.about(term))
                 if decrement * 2**8 < 1:
                     self.table.update(status="separation", about=self.about(term))
@@ -3338,6 +3506,12 @@ class Regressed:
             yield from self.go(x, is_near or (is_far and t > 0), term)
             plateau, before = now, s
         self.theta = column_sums((self.theta, s))
+
+    def runs_off(self, decrement, decrement_before, earlier):
+        grows = any(2 * self.inverse[j, j] > 3 * earlier[j, j] for j in range(self.bins, self.bins + self.d))
+        return (
+            self.family != "gaussian" and decrement * 2**8 < 1 and decrement_before < 8 * decrement and grows
+        )
 
     def go(self, x, has_matrix, term):
         theta = column_sums((self.theta, x))
@@ -3373,10 +3547,10 @@ class Regressed:
             lines[0] = [whole * value for value in line] + [0] * self.k, FINE * 2 * 10**6
         return lines
 
-    def times_inverse(self, line):
-        """Return a row of whole numbers times H, exactly."""
-        filled = [(k, value) for k, value in enumerate(line) if value]
-        return [sum(x * self.inverse[min(j, k), max(j, k)] for k, x in filled) for j in range(len(line))]
+    def times_inverse(self, line, inverse=None):
+        """Return a row of whole numbers times H, or another inverse, exactly."""
+        filled, inverse = [(k, value) for k, value in enumerate(line) if value], inverse or self.inverse
+        return [sum(x * inverse[min(j, k), max(j, k)] for k, x in filled) for j in range(len(line))]
 
     def freedom(self):
         """Return the cases, and F."""
@@ -3471,7 +3645,8 @@ class Closing:
 
     def within(self, gradient, information):
         pooled, found = self.fit.inverse, []
-        kept, inverse = range(len(gradient)), part_of(pooled, self.fit.slopes())
+        kept = [j for j in range(len(gradient)) if j + 1 not in self.fit.dropped]
+        inverse = part_of(pooled, [j + 1 for j in kept])
         if information:
             kept, inverse = partial_inverse(information, kept)
         for k, shift in enumerate(fine_times(inverse, [gradient[j] for j in kept])):
@@ -3521,7 +3696,10 @@ def analyses_of(plan):
     curves = survival_curves if "round_to" in plan else curves_with_flags
     return [
         *((one, "describe", table_one) for one in plan["describe"]),
-        *((one, "kaplan_meier", curves) for one in plan["curves"]),
+        *(
+            (one, "cumulative_incidence" if "competing" in one else "kaplan_meier", curves)
+            for one in plan["curves"]
+        ),
         *(
             (one, "cox" if one["family"] == "cox" else "glm", lambda *given: Regressed(*given).steps())
             for one in plan["regressions"]

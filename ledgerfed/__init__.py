@@ -24,6 +24,11 @@ from typing import Any
 from ledgerfed.released import MovedModules
 
 sys.meta_path.append(MovedModules)
+if "rpycall" in sys.modules and hasattr(sys.modules["__main__"], "r"):
+    # Called from R. Without these options, reticulate turns a logical NA into False before we can see it,
+    # and cannot convert a column of text back.
+    import_module("pandas").set_option("future.infer_string", False)
+    sys.modules["__main__"].r["invisible(options(reticulate.pandas_use_nullable_dtypes = TRUE))"]
 
 _HOME = {
     "AuditReport": "audit.AuditReport",
@@ -61,6 +66,7 @@ _HOME = {
     "Simulation": "tasks.forecast.simulation.trained_federation.Simulation",
     "StatisticsMember": "tasks.statistics.member.StatisticsMember",
     "Study": "tasks.statistics.study.Study",
+    "CumulativeIncidence": "tasks.statistics.results.CumulativeIncidence",
     "SurvivalCurves": "tasks.statistics.results.SurvivalCurves",
     "TorchClient": "tasks.network.clients.torch_client.TorchClient",
     "TrustInputs": "audit.TrustInputs",

@@ -31,7 +31,12 @@ from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simul
 from ledgerfed.tasks.risk.member import RiskMember
 from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_risk
 from ledgerfed.tasks.statistics.member import StatisticsMember
-from ledgerfed.tasks.statistics.results import Description, RegressionResult, SurvivalCurves
+from ledgerfed.tasks.statistics.results import (
+    CumulativeIncidence,
+    Description,
+    RegressionResult,
+    SurvivalCurves,
+)
 from ledgerfed.tasks.statistics.study import Study, simulate_statistics
 from ledgerfed.tasks.transformer.model.forecast_model import load_transformer
 from ledgerfed.tasks.transformer.simulation.risk import RiskTransformerSimulation, simulate_risk_transformer
@@ -43,6 +48,7 @@ __all__ = [
     "ConfigurationError",
     "Consortium",
     "ConsortiumStudy",
+    "CumulativeIncidence",
     "Description",
     "Design",
     "Family",

@@ -3,7 +3,7 @@
 #     Rscript statistics_answers.R FOLDER
 #
 # FOLDER holds cases.json and a CSV file for each data set, and gets answers.json. A case's statements run in
-# an environment with its rows `d`, and end with a call of table_one(), curves() or model().
+# an environment with its rows `d`, and end with a call of table_one(), curves(), adjusted() or model().
 
 suppressMessages({
   library(survival)
@@ -150,7 +150,58 @@ curves <- function(time, event, by = "all", times = NULL) {
   answer
 }
 
+# Curves with a competing event or the weights `w`: the share without the event, and its robust error.
+adjusted <- function(time, event, competing = 0, by = "all", times, w = 1) {
+  columns <- substitute(data.frame(time, fate = ifelse(event == 1, 1, 2 * competing), group = by, w, row))
+  rows <- setNames(na.omit(eval(columns, parent.frame()$d)), c("time", "fate", "group", "w", "row"))
+  list(nobs = nrow(rows), adjusted = lapply(split(rows, rows$group, drop = TRUE), function(own) {
+    fit <- survfit(Surv(time, factor(fate, 0:2)) ~ 1, own, weights = w, id = row)
+    at <- summary(fit, times, extend = TRUE)
+    at_risk <- sapply(times, function(time) sum(own$time >= time))
+    lapply(list(time = times, at_risk = at_risk, free = 1 - at$pstate[, 2], se = at$std.err[, 2]), I)
+  }))
+}
+
 # Regressions
+
+# Fine and Gray's rows, with each site's own curve of censoring. They replace the case's `d`.
+subdistribution <- function(formula) {
+  case <- parent.frame()
+  d <- case$d[complete.cases(case$d[all.vars(formula)]), ]
+  case$patients <- nrow(d)
+  formula <- update(formula, . ~ . + site + row)
+  case$d <- do.call(rbind, lapply(split(d, d$site), function(own) finegray(formula, own, etype = "1")))
+}
+
+# A basis of the natural cubic splines with these knots, whose first column is x.
+natural <- function(x, knots) {
+  basis <- splines::ns(x, knots = head(knots[-1], -1), Boundary.knots = range(knots))
+  cbind(x, basis[, -ncol(basis), drop = FALSE])
+}
+
+# The answer of a fit with the term natural(column, knots): its tests, and contrasts with the middle.
+with_spline <- function(fit, knots) {
+  own <- which(startsWith(names(coef(fit)), "natural("))
+  wald <- function(i) list(statistic = c(coef(fit)[i] %*% solve(vcov(fit)[i, i], coef(fit)[i])), df = length(i))
+  values <- c(range(knots), (median(knots) + range(knots)) / 2)
+  contrast <- sweep(natural(values, knots), 2, natural(median(knots), knots))
+  se <- sqrt(diag(contrast %*% vcov(fit)[own, own] %*% t(contrast)))
+  others <- setdiff(names(coef(fit))[-own], "(Intercept)")
+  by_term <- function(values) as.list(setNames(values[others], renamed(others, fit)))
+  list(
+    nobs = nrow(model.frame(fit)), params = by_term(coef(fit)), bse = by_term(sqrt(diag(vcov(fit)))),
+    spline_tests = list("any effect" = wald(own), "not linear" = wald(own[-1])),
+    spline_curve = list(value = values, coef = c(contrast %*% coef(fit)[own]), se = se)
+  )
+}
+
+# An answer without the terms that R leaves out, or whose estimates run to infinity.
+estimable <- function(answer) {
+  stands <- sapply(answer$bse, function(se) is.finite(se) && se > 0 && se < LARGEST_SE)
+  answer$not_estimable <- I(names(which(!stands)))
+  answer[c("params", "bse")] <- lapply(answer[c("params", "bse")], `[`, stands)
+  answer
+}
 
 # statsmodels' names for R's names of coefficients.
 renamed <- function(terms, fit) {
@@ -222,6 +273,7 @@ model <- function(fit, cov_type = "nonrobust", two_stage = NULL, zph = NULL) {
     # At an SD of 0 lme4 keeps no Hessian; the slopes are then uncorrelated with the SD, so none is needed.
     nonrobust = if (inherits(fit, "glmerMod")) vcov(fit, use.hessian = !isSingular(fit)) else vcov(fit),
     cluster = vcovCL(fit, site, type = "HC0"),
+    patient = vcovCL(fit, parent.frame()$d[rownames(model.frame(fit)), "patient"], "HC0", cadjust = FALSE),
     vcovHC(fit, cov_type)
   )
   params <- if (is_mixed) fixef(fit) else coef(fit)
@@ -247,8 +299,9 @@ answer_to <- function(case, folder) {
     told(warning)
     invokeRestart("muffleWarning")
   })
+  if (!is.null(scope$patients)) answer$nobs <- scope$patients
   if (!is.null(scope$flow)) answer$flow <- c(scope$flow, answer$nobs)
-  answer$balance <- scope$balance
+  if (is.null(answer$adjusted)) answer$balance <- scope$balance
   c(list(checksum = case$checksum), answer)
 }
 

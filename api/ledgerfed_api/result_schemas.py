@@ -86,7 +86,9 @@ class Result(Schema):
 
     id: str = Field(description="The name, made safe for paths and files")
     name: str
-    kind: str = Field(description="describe, kaplan_meier, glm, cox; totals for a plug-in's sum; else table")
+    kind: str = Field(
+        description="describe, kaplan_meier, cumulative_incidence, glm, cox; a plug-in's totals; or table"
+    )
     title: str
     status: str = Field(
         description="running, done, rough (it stands, with a warning), withheld, or why it failed"

@@ -5,11 +5,13 @@
 A CASE is a name from tests/support/statistics/conformance_cases.py, or a pattern such as '*-random*'. Each
 gets a line with its worst error, as a share of its limit; a table of the worst errors by method follows.
 The exit code is 1 if a figure misses its limit, or an analysis is refused. R itself is not needed.
+If LEDGERFED_IST names the file of the International Stroke Trial, 16 models of that are added.
 """
 
 from __future__ import annotations
 
 import argparse
+import os
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,19 +19,26 @@ from fnmatch import fnmatchcase
 from math import inf
 
 from support.statistics.conformance import Deviation, analyse, deviations, r_answers
-from support.statistics.conformance_cases import CASES, Case, rows_of
+from support.statistics.conformance_cases import CASES as PACKAGED
+from support.statistics.conformance_cases import STROKE, Case, rows_of
 
 from ledgerfed.errors import LedgerFedError
+
+CASES = PACKAGED | (STROKE if "LEDGERFED_IST" in os.environ else {})
 
 
 def kind_of(case: Case) -> str:
     """Return the method under which the table counts a case."""
     given = case.arguments
-    kind = {"describe": "Table 1", "kaplan_meier": "curves", "glm": "GLM", "cox": "Cox"}[case.method]
+    kinds = {"describe": "Table 1", "kaplan_meier": "curves", "cumulative_incidence": "incidence"}
+    kind = {**kinds, "glm": "GLM", "cox": "Fine-Gray" if "competing" in given else "Cox"}[case.method]
     features = {
         f"{given.get('site_effects')} site effects": "site_effects" in given,
         "common baseline": given.get("baseline") == "common",
         "IPTW": "propensity" in given,
+        "spline": "rcs(" in given.get("formula", ""),
+        "by patient": "cluster_col" in case.controls,
+        "with terms that are not estimable": "not_estimable" in r_answers()[case.name],
         "tripled range": case.is_tripled,
     }
     return ", ".join([kind, *(name for name, holds in features.items() if holds)])

@@ -87,9 +87,9 @@ class Case:
         covariance[np.triu_indices(len(names))] = [*map(float, table["covariance"])]
         params = np.array([*map(float, table["params"])])[order]
         expected, bse = self.pooled(params)
-        return np.abs((params - expected) / bse).max(), np.abs(
-            np.diag(covariance)[order] ** 0.5 / bse - 1
-        ).max()
+        stands = ~np.isin(order, [one["term"] for one in table.get("not_estimable", ())])
+        errors = (params - expected) / bse, np.diag(covariance)[order] ** 0.5 / bse - 1
+        return np.abs(errors[0][stands]).max(), np.abs(errors[1][stands]).max()
 
     def has_maximum(self) -> bool:
         """Return False if a level has no events, or statsmodels runs off towards an infinite coefficient."""
@@ -158,6 +158,8 @@ def main() -> int:
             case = hard_case(family, seed)
             [table] = run_plan(case.plan(), case.frame).tables
             status = table["status"]
+            if "not_estimable" in table:
+                status += " with a term not estimable" + " although a maximum may exist" * case.has_maximum()
             if "params" in table:
                 matrices[table["matrices"]] += 1
                 worst[status] = np.maximum(worst.get(status, 0), case.errors(table))

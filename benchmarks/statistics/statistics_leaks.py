@@ -1,8 +1,8 @@
 """Measures what the sums of a statistics plan give away to its members.
 
-    python benchmarks/statistics/statistics_leaks.py FOLDER [members differences] [--seeds 8]
+    python benchmarks/statistics/statistics_leaks.py FOLDER [members paper differences] [--seeds 8]
 
-FOLDER has the ICU stays of `risk_data`, which only `members` reads; `differences` uses generated rows.
+FOLDER has the ICU stays of `risk_data`, which `members` and `paper` read; `differences` uses generated rows.
 The readers are ours, so the figures are lower bounds. docs/measurements/privacy.md has the last results.
 """
 
@@ -19,6 +19,7 @@ import numpy as np
 import pandas as pd
 
 from benchmarks.statistics.statistics_leaks_members import FIT, Trial, membership
+from benchmarks.statistics.statistics_leaks_paper import PaperTrial
 from benchmarks.statistics.statistics_runs import Run, run_plan
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.tasks.statistics.planning import make_plan
@@ -32,11 +33,11 @@ CODEBOOK = {
 }
 
 
-def members(folder: Path, seeds: int) -> Iterator[str]:
+def members(folder: Path, seeds: int, kind: type[Trial] = Trial) -> Iterator[str]:
     """Yield the AUROCs of membership inference."""
     for size, readers in FEDERATIONS.items():
         learnt, measured = (
-            [Trial.of(folder, members=size, readers=readers, seed=seed, half=half) for seed in range(seeds)]
+            [kind.of(folder, members=size, readers=readers, seed=seed, half=half) for seed in range(seeds)]
             for half in (0, 1)
         )
         fits = [trial.run.tables[FIT] for trial in measured]
@@ -81,10 +82,11 @@ def differences(seeds: int) -> Iterator[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder", type=Path)
-    parser.add_argument("studies", nargs="*", default=["members", "differences"])
+    parser.add_argument("studies", nargs="*", default=["members", "paper", "differences"])
     parser.add_argument("--seeds", type=int, default=8)
     given = parser.parse_args()
     studies = {"members": members(given.folder, given.seeds), "differences": differences(given.seeds)}
+    studies["paper"] = members(given.folder, given.seeds, PaperTrial)
     for name in given.studies:
         if name not in studies:
             parser.error(f"a study is one of {', '.join(studies)}, got {name!r}")

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from typing import Self
 
 import numpy as np
 import pandas as pd
@@ -47,11 +48,12 @@ def stays(folder: Path) -> pd.DataFrame:
     return scaled.assign(y=outcomes.set_index("unique_id").y).reset_index(drop=True)
 
 
-def study_plan() -> AnalysisPlan:
+def study_plan(further: Sequence[dict[str, str]] = ()) -> AnalysisPlan:
     """Return Table 1 of the 16 columns by outcome, and a logistic regression on them."""
     analyses = [
         {"name": "table", "kind": "describe", "columns": COLUMNS, "by": "y"},
         {"name": "fit", "kind": "glm", "family": "binomial", "formula": "y ~ " + " + ".join(COLUMNS)},
+        *further,
     ]
     return make_plan(
         analyses, {name: {"range": [-CUT, CUT]} for name in COLUMNS} | {"y": {"levels": ["0", "1"]}}
@@ -71,12 +73,17 @@ class Trial:
     run: Run
 
     @classmethod
-    def of(cls, folder: Path, *, members: int, readers: int, seed: int, half: int) -> Trial:
+    def of(cls, folder: Path, *, members: int, readers: int, seed: int, half: int) -> Self:
         """Return a study on set A (`half` 0) or B (1); the readers know the other."""
         own = half * HALF + np.random.default_rng(seed).permutation(HALF)[: members * STAYS + STRANGERS]
         patients = stays(folder).iloc[np.r_[own, (1 - half) * HALF + np.arange(HALF)]]
         inside = patients[: members * STAYS].assign(site=np.arange(members * STAYS) // STAYS)
-        return cls(patients, members, readers, run_plan(study_plan(), inside))
+        return cls(patients, members, readers, run_plan(study_plan(cls.further()), inside))
+
+    @staticmethod
+    def further() -> list[dict[str, str]]:
+        """Return the analyses beside Table 1 and the fit."""
+        return []
 
     @property
     def z(self) -> Floats:
@@ -110,7 +117,7 @@ class Trial:
 
     def of_table_one(self) -> Iterator[Numbers]:
         """Yield the counts and moments of each column."""
-        [opened] = self.run.opened(TABLE_ONE)
+        opened = next(self.run.opened(TABLE_ONE))
         totals, groups = iter(opened.totals[1:]), np.eye(2)[self.patients.y]
         for column in self.run.tables[TABLE_ONE]["columns"]:
             above = self.patients[column["name"]].to_numpy() + CUT

@@ -38,12 +38,14 @@ def findings(result: Result) -> Iterator[str]:
         yield "with the sum cross"
     if "cells" in table:
         is_named = min(table["cells"] + table.get("propensity", table)["cells"]) < RULE.min_cell
-        yield "released" if released(shown).rows else "withheld for the codebook" if is_named else BY_VALUES
+        rows = released(shown).rows
+        whole = "released" if all(row[1] is not None for row in rows) else "released in part"
+        yield whole if rows else "withheld for the codebook" if is_named else BY_VALUES
 
 
 def of_the_suite() -> Iterator[str]:
     found = Counter[str]()
-    for case in (one for one in CASES.values() if not one.is_tripled and one.method != "kaplan_meier"):
+    for case in (one for one in CASES.values() if not one.is_tripled and "time" not in one.arguments):
         result = analyse(case, rows_of(case))
         found.update(own := [*findings(result)])
         if BY_VALUES in own:

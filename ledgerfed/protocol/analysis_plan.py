@@ -24,13 +24,24 @@ from typing import Annotated, Any, ClassVar, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import rows
 from ledgerfed.protocol.document import Document, Record, Sparse
-from ledgerfed.protocol.fit_methods import COMMON, FIXED, NONROBUST, RANDOM, Methods
+from ledgerfed.protocol.fit_methods import (
+    ATE,
+    CHOICES,
+    COMMON,
+    FIXED,
+    NONROBUST,
+    RANDOM,
+    Category,
+    Methods,
+    Spline,
+)
 from ledgerfed.protocol.versions import RULES, RULES_9
 
 MILLION: Final = 1_000_000
 LARGEST: Final = 10**36
 """No end of a range, in millionths, is further from zero."""
-MAX_ANALYSES: Final = 16
+MAX_ANALYSES, MAX_ANALYSES_8 = 64, 16
+"""The most analyses of a plan, and those before rules 9."""
 MAX_TERMS: Final = 100
 MAX_GROUPS: Final = 8
 LONGEST_LABEL: Final = 80
@@ -192,7 +203,8 @@ class Describe(Sparse):
 class Curves(Sparse):
     """Kaplan-Meier curves for each level of `by`, on the bins (a, b] of `edges`; the first includes 0.
 
-    The asked `times` are among the edges.
+    The asked `times` are among the edges. With a `competing` event they are curves of cumulative incidence.
+    Rows are weighted by `weights`, or by a `propensity` model for the `estimand`.
     """
 
     name: str
@@ -202,10 +214,17 @@ class Curves(Sparse):
     edges: tuple[Millionths, ...]
     times: tuple[Millionths, ...] = ()
     subset: tuple[str, ...] = ()
+    competing: str | None = None
+    weights: Term | None = None
+    propensity: Regression | None = None
+    estimand: str = ATE
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         _require_edges(self.name, self.edges)
+        _require_weights(self)
+        if self.estimand not in CHOICES["estimand"]:
+            raise InvalidValueError(f'estimand is "ATE" or "ATT", got {self.estimand!r:.80}')
         if not {*self.times} <= {*self.edges}:
             raise InvalidValueError(f"the asked times of {self.name!r} must be among its edges")
 
@@ -221,7 +240,17 @@ class Curves(Sparse):
     @property
     def kind(self) -> str:
         """What plans and tables call this analysis."""
-        return "kaplan_meier"
+        return "kaplan_meier" if self.competing is None else "cumulative_incidence"
+
+    @property
+    def is_weighted(self) -> bool:
+        """Whether its rows have weights, from a column or from a propensity model."""
+        return self.weights is not None or self.propensity is not None
+
+    @property
+    def is_adjusted(self) -> bool:
+        """Whether the life table alone does not give its estimate."""
+        return self.is_weighted or self.competing is not None
 
 
 @dataclass(frozen=True, slots=True)
@@ -230,7 +259,8 @@ class Regression(Sparse):
 
     `guards` name the sets of rows that must not be empty, and `cross_table` the further cells that a model of
     categories alone gives away. None may be small in a model that is released. With a `propensity` model of a
-    treatment, rows are weighted by it. `edges` are those of the life table that some Cox models need.
+    treatment, rows are weighted by it. `edges` are those of the life table that some Cox models need. From
+    rules 9 on, it names its `categories` and `splines`.
     """
 
     name: str
@@ -247,6 +277,8 @@ class Regression(Sparse):
     weights: Term | None = None
     propensity: Regression | None = None
     edges: tuple[Millionths, ...] = ()
+    categories: tuple[Category, ...] = ()
+    splines: tuple[Spline, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -267,27 +299,37 @@ class Regression(Sparse):
                 f"a Poisson outcome must end at {MAX_COUNT} or below"
             )
         self._require_methods()
+        self._require_positions()
+
+    def _require_positions(self) -> None:
+        slopes, guards = {*range(self.has_intercept, len(self.terms))}, {*range(len(self.guards))}
+        named = [own for one in self.categories for own in one.terms] + [one.terms for one in self.splines]
+        are_whole = all(len(one.levels) == len(one.guards) == len(one.terms) + 1 for one in self.categories)
+        are_known = all({*one.guards} <= guards for one in self.categories)
+        if not (are_whole and are_known and all(own and {*own} <= slopes for own in named)):
+            raise InvalidValueError(f"a category or a spline of {self.name!r} names a term that it lacks")
 
     def _require_methods(self) -> None:
-        methods, treatment = self.methods, self.propensity
+        methods = self.methods
         if methods.needs_life_table or self.edges:
             _require_edges(self.name, self.edges)
         is_of_cox = methods.needs_life_table or methods.ph_test or methods.strata or methods.entry
+        is_of_cox = is_of_cox or methods.competing
+        if methods.competing and (methods.needs_life_table or methods.ph_test or methods.entry):
+            raise InvalidValueError(
+                "a model with a competing event is stratified by member, and has neither entry nor ph_test; "
+                "leave these and baseline out"
+            )
         if (self.family == COX and methods.site_effects) or (self.family != COX and is_of_cox):
             raise InvalidValueError(f"{self.name!r} has a method that no {self.family} model has")
         if methods.site_effects == RANDOM and (self.is_weighted or methods.cov_type != NONROBUST):
             raise InvalidValueError(
                 'a random intercept takes neither weights nor robust errors; use site_effects="fixed"'
             )
-        if self.weights is not None and (treatment is not None or self.weights.low < 0):
-            raise InvalidValueError("weights are never negative, and come from one column or a propensity")
+        _require_weights(self)
         _require_distinct(f"the compared terms of {self.name!r}", map(str, methods.heterogeneity))
         if not {*methods.heterogeneity} <= {*range(self.has_intercept, len(self.terms))}:
             raise InvalidValueError(f"{self.name!r} asks for the heterogeneity of a term that it lacks")
-        if treatment is not None:
-            plain = replace(treatment, subset=(), methods=_PLAIN, offset=None, weights=None, propensity=None)
-            if treatment.family != BINOMIAL or treatment != plain:
-                raise InvalidValueError(f"the propensity of {self.name!r} must be a plain logistic model")
 
     def document(self) -> Any:
         """Return the JSON object, with the times as texts."""
@@ -314,6 +356,12 @@ class Regression(Sparse):
         return self.weights is not None or self.propensity is not None
 
     @property
+    def outcome_guards(self) -> int:
+        """How many of the first guards are those of the outcome."""
+        is_count = self.family == POISSON and (self.outcome.low, self.outcome.high) != (0, MILLION)
+        return 1 if is_count or self.family == COX else 2
+
+    @property
     def slopes(self) -> tuple[Term, ...]:
         """The terms without the intercept."""
         return self.terms[1:] if self.has_intercept else self.terms
@@ -329,7 +377,8 @@ class AnalysisPlan(Sparse, Document):
     What is released has no count below `min_cell`, and counts that are multiples of `round_to`. A model needs
     `rows_per_column` complete rows for each term, and moments of sites' figures need `min_sites` members.
     `id_col`, `visit_col` and `visit` say how a patient's rows become one; an empty `id_col` keeps them all. A
-    plan of rules 7 lacks `round_to`, and `has_flags`. From rules 9 on, a plan names its `rules`.
+    plan of rules 7 lacks `round_to`, and `has_flags`. From rules 9 on, a plan names its `rules`, and may
+    have a `cluster_col`: the ids of patients whose rows stay apart.
     """
 
     CONSTANTS: ClassVar = {"plan": "statistics"}
@@ -346,11 +395,21 @@ class AnalysisPlan(Sparse, Document):
     visit_col: str | None = None
     visit: str | None = None
     rules: _Rules | None = None
+    cluster_col: str | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
-        if not 1 <= len(self.analyses) <= MAX_ANALYSES:
-            raise InvalidValueError(f"a plan has 1 to {MAX_ANALYSES} analyses, got {len(self.analyses)}")
+        if not 1 <= len(self.analyses) <= (most := MAX_ANALYSES_8 if self.rules is None else MAX_ANALYSES):
+            raise InvalidValueError(f"a plan has 1 to {most} analyses, got {len(self.analyses)}")
+        if self.cluster_col is not None and (
+            self.id_col or self.visit_col or self.visit or not self.cluster_col
+        ):
+            raise InvalidValueError(
+                "cluster_col names the patients' ids and keeps their rows apart, so it goes with none of "
+                "id_col, visit_col and visit; leave those out"
+            )
+        if self.rules is None and self._needs_rules_9():
+            raise InvalidValueError("a plan of an earlier release has none of the methods of rules 9")
         _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
         for table in self.describe:
@@ -359,6 +418,7 @@ class AnalysisPlan(Sparse, Document):
         for curves in self.curves:
             self._require_groups(curves.by)
             self.variable(curves.event)
+            self.variable(curves.competing or curves.event)
             if not self.variable(curves.time).is_numeric:
                 raise InvalidValueError(f"the time {curves.time!r} has levels; give it a range")
         for analysis in self.analyses:
@@ -374,6 +434,14 @@ class AnalysisPlan(Sparse, Document):
                 )
         if self.has_flags and not self._is_of_rules_7():
             raise InvalidValueError("a plan with flags has none of the methods of rules 8; set round_to")
+
+    def _needs_rules_9(self) -> bool:
+        fits = [*self.regressions, *filter(None, (fit.propensity for fit in self.regressions))]
+        of_fits = (
+            one.categories or one.splines or one.methods.competing or one.methods.by_patient for one in fits
+        )
+        of_curves = (one.is_adjusted or one.estimand != ATE for one in self.curves)
+        return any((self.cluster_col, *of_fits, *of_curves))
 
     def _is_of_rules_7(self) -> bool:
         records = (self, *self.variables, *self.analyses)
@@ -442,6 +510,16 @@ def _require_range(name: str, low: int | None, high: int | None) -> None:
         raise InvalidValueError(
             f"the range of {name!r} must end above its start; got {low}, {high} millionths"
         )
+
+
+def _require_weights(analysis: Curves | Regression) -> None:
+    weights, treatment = analysis.weights, analysis.propensity
+    if weights is not None and (treatment is not None or weights.low < 0):
+        raise InvalidValueError("weights are never negative, and come from one column or a propensity")
+    if treatment is not None:
+        plain = replace(treatment, subset=(), methods=_PLAIN, offset=None, weights=None, propensity=None)
+        if treatment.family != BINOMIAL or treatment != plain:
+            raise InvalidValueError(f"the propensity of {analysis.name!r} must be a plain logistic model")
 
 
 def _require_edges(name: str, edges: tuple[int, ...]) -> None:

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.document import Sparse
+from ledgerfed.protocol.document import Record, Sparse
 
 FIXED: Final = "fixed"
 RANDOM: Final = "random"
@@ -35,10 +35,34 @@ LARGEST_PROPENSITY_WEIGHT: Final = 1 << 10
 
 
 @dataclass(frozen=True, slots=True)
+class Category(Record):
+    """A categorical `column` of a formula, with its `levels`, the reference first.
+
+    Each level has the position of its guard in `guards`, and each but the first those of its `terms`.
+    """
+
+    column: str
+    levels: tuple[str, ...]
+    guards: tuple[int, ...]
+    terms: tuple[tuple[int, ...], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Spline(Record):
+    """A restricted cubic spline of a `column`: its `knots` as written, and the positions of its `terms`."""
+
+    column: str
+    knots: tuple[str, ...]
+    terms: tuple[int, ...]
+    interacts: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Methods(Sparse):
     """The choices of a regression; `heterogeneity` has the positions of terms.
 
-    `strata` and `entry` name columns of a Cox model. Weights that are not `frequencies` scale variances.
+    `strata` and `entry` name columns of a Cox model, and a `competing` event makes it Fine and Gray's.
+    Weights that are not `frequencies` scale variances. Robust errors `by_patient` add up a patient's rows.
     """
 
     site_effects: str | None = None
@@ -50,6 +74,8 @@ class Methods(Sparse):
     strata: tuple[str, ...] = ()
     entry: str | None = None
     frequencies: bool = False
+    competing: str | None = None
+    by_patient: bool = False
 
     def __post_init__(self) -> None:
         for name, choices in CHOICES.items():

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ledgerfed.protocol.analysis_plan import COX, AnalysisPlan, Regression
+from ledgerfed.protocol.analysis_plan import COX, AnalysisPlan, Curves, Regression
 from ledgerfed.protocol.fit_methods import ATT, CLUSTER, COMMON, FIXED, HC0, HC1, RANDOM
 
 _CHOSEN: Final = {
@@ -33,12 +33,26 @@ def methods_in_words(fit: Regression) -> Iterator[str]:
         yield f"delayed entry at {methods.entry}"
     if fit.offset is not None:
         yield f"the offset {fit.offset.name}"
-    if fit.weights is not None:
-        yield f"the {'frequency ' * methods.frequencies}weights {fit.weights.name}"
-    if fit.propensity is not None:
-        among = "the treated" if methods.estimand == ATT else "all"
-        yield f"propensity weights (IPTW) for the effect among {among} from {fit.propensity.formula}"
-    yield from (_CHOSEN[one] for one in (methods.site_effects, methods.cov_type) if one in _CHOSEN)
+    if methods.competing is not None:
+        yield f"the competing event {methods.competing}"
+    yield from _weights_in_words(fit, methods.estimand, "frequency " * methods.frequencies)
+    for one in (one for one in (methods.site_effects, methods.cov_type) if one in _CHOSEN):
+        yield _CHOSEN[one].replace("by row", "by patient") if methods.by_patient else _CHOSEN[one]
+
+
+def curves_in_words(curves: Curves) -> Iterator[str]:
+    """Yield a phrase for the competing event and for the weights of curves."""
+    if curves.competing is not None:
+        yield f"the competing event {curves.competing}"
+    yield from _weights_in_words(curves, curves.estimand)
+
+
+def _weights_in_words(analysis: Curves | Regression, estimand: str, kind: str = "") -> Iterator[str]:
+    if analysis.weights is not None:
+        yield f"the {kind}weights {analysis.weights.name}"
+    if analysis.propensity is not None:
+        among = "the treated" if estimand == ATT else "all"
+        yield f"propensity weights (IPTW) for the effect among {among} from {analysis.propensity.formula}"
 
 
 def tests_in_words(fit: Regression) -> Iterator[str]:
@@ -50,6 +64,8 @@ def tests_in_words(fit: Regression) -> Iterator[str]:
         yield f"a test of proportional hazards ({fit.methods.ph_test})"
     if fit.propensity is not None:
         yield "a balance table"
+    for spline in fit.splines:
+        yield f"a joint test and a curve for the restricted cubic spline of {spline.column}"
 
 
 def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
@@ -59,7 +75,17 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "the number of rows that each filter removes"
     if plan.curves or any(one.needs_life_table for one in methods):
         yield "a life table whose bins are split until many hold a single time, such as one day"
-    if any(curves.by for curves in plan.curves):
+    if any(curves.competing for curves in plan.curves):
+        yield "how many events at each time of a life table are competing ones"
+    if any(curves.is_weighted for curves in plan.curves):
+        yield "the sums of the weights, and of their squares, at each time of a life table"
+    if plan.rules is not None and any(
+        one.is_numeric for table in plan.describe for one in plan.described(table)
+    ):
+        yield "ever finer counts around each quartile, until its first digits are known"
+    if plan.cluster_col is not None:
+        yield "the number of patients, and products of each patient's scores"
+    if any(curves.by and not curves.is_adjusted for curves in plan.curves):
         yield "observed and expected events by group, for the log-rank test stratified by member"
     if any(fit.family != COX and fit.methods.site_effects is None for fit in plan.regressions):
         yield "derivatives with this site's own intercept, to compare a fit with that within sites"

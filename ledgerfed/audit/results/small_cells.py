@@ -21,6 +21,24 @@ _LEAST_PIVOT: Final = 1e-4
 _MOST_STEPS: Final = 100_000
 
 
+def in_short_combinations(
+    counts: Numbers, least: int, columns: list[int], rows: Numbers | None = None
+) -> set[int]:
+    """Return those of the `columns` that are in any short vector; with `rows`, only in one that is a cell."""
+    kept, found = [*columns], set[int]()
+
+    def note(vector: Numbers) -> bool:
+        """Whole numbers add up to the sum of their squares only if each is 0 or 1."""
+        if rows is None or vector @ rows[np.ix_(kept, kept)] @ vector == vector @ rows[0, kept]:
+            found.update(kept[at] for at in np.flatnonzero(vector))
+        return False
+
+    while kept and (doubtful := short_combination(counts[np.ix_(kept, kept)], least, note)):
+        found.update(kept[at] for at in doubtful)
+        kept = [column for at, column in enumerate(kept) if at not in doubtful]
+    return found
+
+
 def short_combination(
     counts: Numbers, least: int, matters: Callable[[Numbers], bool] = lambda _: True
 ) -> list[int] | None:

@@ -16,16 +16,26 @@ from dataclasses import dataclass, field, replace
 from itertools import compress
 from typing import Any, Final
 
-from ledgerfed.audit.results import study_curves, study_describe, study_fits, study_methods, study_survival
+from ledgerfed.audit.results import (
+    study_curves,
+    study_describe,
+    study_estimable,
+    study_fits,
+    study_methods,
+    study_splines,
+    study_survival,
+)
 from ledgerfed.audit.results.study_curves import LogRank
 from ledgerfed.audit.results.study_differences import with_differences
-from ledgerfed.audit.results.study_guards import why_withheld
+from ledgerfed.audit.results.study_guards import redacted_terms, why_withheld
+from ledgerfed.audit.results.study_incidence import as_estimated
 from ledgerfed.audit.results.study_parts import Part, flow_of
 from ledgerfed.audit.results.study_words import Row, problem_of
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Regression, read_plan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.plan_words import curves_in_words
 from ledgerfed.protocol.totals import progress_of
 
 NEAR: Final = 7
@@ -33,6 +43,7 @@ NEAR: Final = 7
 _BY_GROUP: Final = (
     *("groups", "counts", "missing", "mean", "variance", "quartiles"),
     *("edges", "at_risk", "at_end", "events", "censored", "beyond", "survival", "greenwood", "steps"),
+    "blocks",
 )
 
 
@@ -44,7 +55,8 @@ class Shown:
     status. `table` is the certified one, unless the result `is_released`. `pulls` are those of the members in
     a fit, by name and as far as they are known here; if all are, `unexplained` is their total. `neighbours`
     are the analyses with nearly the same number of rows. `parts` are its further tables. If curves have
-    their `rows` between asked times, `all_bins` has those of every bin.
+    their `rows` between asked times, `all_bins` has those of every bin. From rules 9 on, the study has so
+    many `sites`, and a regression's categories these `references`.
     """
 
     name: str
@@ -66,6 +78,8 @@ class Shown:
     stratified_logrank: LogRank | None = None
     parts: tuple[Part, ...] = ()
     all_bins: tuple[Row, ...] = ()
+    sites: int | None = None
+    references: Mapping[str, str] = field(default_factory=dict)
 
     def in_all_bins(self) -> Shown:
         """Return curves with a row for every bin, and not only for the asked times."""
@@ -101,8 +115,31 @@ def shown_tables(config: FederationConfig, model: GlobalModel, names: Mapping[in
     found = [shown_table(one, table, plan, names) for one, table in zip(plan.analyses, tables, strict=True)]
     if plan.has_flags:
         return tuple(found)
+    if plan.rules is not None:
+        found = [_among(one, sum(map(bool, progress_of(model).sizes))) for one in found]
     used = {one.name: one.table["rows"] for one in found if one.rows}
     return tuple(with_neighbours(one, used) for one in found)
+
+
+def _among(shown: Shown, sites: int) -> Shown:
+    shown = replace(shown, sites=sites)
+    return replace(shown, notes=(*on_sites(shown), *shown.notes)) if shown.rows else shown
+
+
+def on_sites(shown: Shown) -> Iterator[str]:
+    """Yield notes on the sites that have no part in an exact result, or in a column of it."""
+    if shown.sites is None:
+        return
+    if (members := shown.table["members"]) < shown.sites:
+        yield f"it rests on {members} of {shown.sites} sites; the others have no row that counts in it"
+    for column in (one for one in shown.table.get("columns", ()) if one["members"] < members):
+        yield f"{column['name']} rests on {column['members']} of {shown.sites} sites; the others lack it"
+
+
+def counts_rows_twice(shown: Shown) -> bool:
+    """Return whether a Table 1 or curves have several rows of one patient."""
+    table = shown.table
+    return not isinstance(shown.analysis, Regression) and table.get("patients", table["rows"]) < table["rows"]
 
 
 def with_neighbours(shown: Shown, rows_used: Mapping[str, int]) -> Shown:
@@ -144,7 +181,16 @@ def shown_table(
     if plan.has_flags:
         return _with_figures(empty, analysis, plan, names)
     table, plan, gone = _without_empty_groups(analysis, table, plan)
+    if "blocks" in table and isinstance(analysis, Curves):
+        table = as_estimated(analysis, table)
+    if "not_estimable" in table:
+        table = study_estimable.without_terms(table, study_estimable.reasons(table))
     shown = _with_figures(replace(empty, table=table, plan=plan), analysis, plan, names)
+    if counts_rows_twice(shown):
+        gone.append(
+            f"its {table['rows']:,} rows are of {table['patients']:,} patients, and each counts as "
+            'one, so a release withholds it; keep one row of each, as with subset = "visit == 1"'
+        )
     shown = replace(
         shown, notes=(*shown.notes, *gone), parts=(flow_of(analysis, table),) * bool(analysis.subset)
     )
@@ -155,10 +201,24 @@ def shown_table(
         if analysis.times:
             shown = replace(shown, rows=tuple(study_curves.merged(shown.rows, analysis)), all_bins=shown.rows)
         return replace(shown, parts=parts, stratified_logrank=study_curves.log_rank(table["stratified"]))
-    notes = (*shown.notes, *study_methods.notes(analysis, table, plan))
+    blank, references = table.get("blank", ()), study_estimable.references(analysis, table)
+    notes = (
+        *study_estimable.notes(analysis, table),
+        *shown.notes,
+        *study_methods.notes(analysis, table, plan),
+    )
+    notes += tuple(study_splines.notes(analysis, blank))
     if why := why_withheld(analysis, table, plan):
         notes = (*notes, f"a release withholds this model, because {why}")
-    return replace(shown, notes=notes, parts=(*shown.parts, *study_methods.parts(analysis, table)))
+    elif small := sorted(redacted_terms(analysis, table, plan) - {*blank}):
+        named = ", ".join(analysis.terms[term].name for term in small)
+        notes = (*notes, f"a release redacts {named}, since a cell has too few rows or none")
+    parts = (
+        *shown.parts,
+        *study_methods.parts(analysis, table),
+        *study_splines.parts(analysis, table, blank),
+    )
+    return replace(shown, notes=notes, parts=parts, references=references)
 
 
 def _without_empty_groups(
@@ -215,7 +275,9 @@ def _heading(analysis: Analysis, plan: AnalysisPlan) -> tuple[str, tuple[str, ..
         return f"Table 1{_by(analysis.by)}", (*study_describe.HEADER, *["smd"] * (not plan.has_flags))
     if isinstance(analysis, Curves):
         title = f"Kaplan-Meier estimate of {analysis.time} until {analysis.event}{_by(analysis.by)}"
-        return title, study_curves.HEADER
+        if analysis.competing is not None:
+            title = f"Cumulative incidence of {analysis.event} over {analysis.time}{_by(analysis.by)}"
+        return ", ".join([title, *curves_in_words(analysis)]), study_curves.header_of(analysis)
     return study_fits.title(analysis), study_fits.HEADER
 
 

@@ -14,6 +14,8 @@ from itertools import groupby, zip_longest
 from math import erfc, exp, lgamma, log, sqrt
 from typing import Any, Final
 
+from ledgerfed.audit.results.study_parts import Counter, exactly
+from ledgerfed.audit.results.study_weights import on_capped, on_propensity
 from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure, group_names, rows_left_out
 from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves
@@ -28,6 +30,19 @@ class LogRank:
     statistic: float
     df: int
     pvalue: float
+
+
+def header_of(analysis: Curves) -> tuple[str, ...]:
+    """Return the header of the rows; those of cumulative incidence end with the competing events."""
+    return HEADER if analysis.competing is None else (*HEADER[:5], "incidence", *HEADER[6:], "competing")
+
+
+def estimate_of(analysis: Curves, survival: float | None, greenwood: float | None) -> Row:
+    """Return survival with its interval; with a competing event, what these lack of 1."""
+    low, high = interval_of(survival, greenwood)
+    if analysis.competing is None:
+        return survival, low, high
+    return tuple(None if share is None else 1 - share for share in (survival, high, low))
 
 
 def rows(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
@@ -54,7 +69,8 @@ def _followed(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Ro
                 is_known = at < len(estimates) or end in analysis.times or not estimates[-1][0]
                 survival, greenwood = estimates[min(at, len(estimates) - 1)] if is_known else (None, None)
                 counts = (table[key][place][at] for key in ("at_risk", "events", "censored"))
-                yield group, end / MILLION, *counts, survival, *interval_of(survival, greenwood)
+                competing = [table["competing"][place][at]] if analysis.competing else []
+                yield group, end / MILLION, *counts, *estimate_of(analysis, survival, greenwood), *competing
 
 
 def merged(bins: Sequence[Row], analysis: Curves) -> Iterator[Row]:
@@ -62,8 +78,10 @@ def merged(bins: Sequence[Row], analysis: Curves) -> Iterator[Row]:
     asked = [time / MILLION for time in analysis.times]
     for _, own in groupby(bins, lambda row: (row[0], sum(time < float(row[1] or 0) for time in asked))):
         found: list[Any] = [*own]
-        counts = (sum(row[at] for row in found) for at in (3, 4))
-        yield *found[-1][:2], found[0][2], *counts, *found[-1][5:]
+        events, censored, *competing = (
+            sum(row[at] for row in found) for at in (3, 4, *range(8, len(found[0])))
+        )
+        yield *found[-1][:2], found[0][2], events, censored, *found[-1][5:8], *competing
 
 
 def _on_fine_curves(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
@@ -78,15 +96,30 @@ def _on_fine_curves(analysis: Curves, table: Table, plan: AnalysisPlan) -> Itera
                 f"nobody{' with ' * bool(analysis.by)}{plan.group_name(analysis.by, place)} is followed "
                 f"until {readable(late[0] / MILLION)}; the last estimate is carried forward"
             )
-    if table["survival"][1:] and table["chi2"] is None:
+    if analysis.is_adjusted:
+        yield from on_adjusted(analysis, table)
+    elif table["survival"][1:] and table["chi2"] is None:
         yield "there is no log-rank test, because no two groups are at risk of an event together"
     elif table["survival"][1:] and table["stratified"]["chi2"] is None:
         yield "there is no log-rank test within members, because none has two groups at risk of an event"
 
 
+def on_adjusted(analysis: Curves, table: Table, shown: Counter = exactly) -> Iterator[str]:
+    """Yield what the weights did to the rows, and where to find a test."""
+    if analysis.is_weighted:
+        yield "estimates are weighted, and counts are not; robust intervals take the weights as known"
+        yield from (*on_capped(table, shown), *on_propensity(table, shown))
+    if table["survival"][1:]:
+        same = " and ".join(
+            ["competing event"] * bool(analysis.competing) + ["weights"] * analysis.is_weighted
+        )
+        yield f"to test the difference between groups, fit a Cox model with the same {same}"
+
+
 def notes(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield what was left out and merged, and where curves end early."""
-    needed = [analysis.time, analysis.event, *filter(None, [analysis.by])]
+    needed = [analysis.time, analysis.event, *filter(None, [analysis.competing, analysis.by])]
+    needed += ["a weight above 0"] * analysis.is_weighted
     yield from rows_left_out(table, f"{', '.join(needed[:-1])} or {needed[-1]}")
     if not plan.has_flags:
         yield from _on_fine_curves(analysis, table, plan)
@@ -137,5 +170,5 @@ def interval_of(survival: float | None, greenwood: float | None) -> tuple[float 
     """Return the 95 % interval of log(-log survival), transformed back; a survival of 0 or 1 has none."""
     if survival is None or greenwood is None or not 0 < survival < 1:
         return None, None
-    spread = exp(Z_95 * sqrt(greenwood) / -log(survival))
+    spread = exp(min(700.0, Z_95 * sqrt(greenwood) / -log(survival)))
     return survival**spread, survival ** (1 / spread)

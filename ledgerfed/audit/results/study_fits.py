@@ -6,8 +6,11 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from math import erfc, exp, sqrt
+from math import erfc, exp, floor, log10, sqrt
 from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
 
 from ledgerfed.audit.results.study_words import ROUGH, Z_95, Row, Table, rows_left_out
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
@@ -27,14 +30,34 @@ _LARGEST_EXPONENT: Final = 700.0
 def title(fit: Regression) -> str:
     """Return a regression in words."""
     of_cox = f", with the event {fit.event}" if fit.family == COX else ""
-    return ", ".join([f"{_MODELS[fit.family]} regression {fit.formula}{of_cox}", *methods_in_words(fit)])
+    model = "Fine-Gray" if fit.methods.competing else _MODELS[fit.family]
+    return ", ".join([f"{model} regression {fit.formula}{of_cox}", *methods_in_words(fit)])
 
 
-def rows(fit: Regression, table: Table) -> Iterator[Row]:
-    """Yield a row for each term; a ratio that no float holds is None."""
+def ratio_name(fit: Regression) -> str | None:
+    """Return what the exponential of a coefficient is, unless the model is linear."""
+    return "subdistribution hazard ratio" if fit.methods.competing else RATIOS.get(fit.family)
+
+
+def covariance_of(fit: Regression, table: Table) -> NDArray[np.float64]:
+    """Return the covariance matrix of the terms; NaN for those without an estimate."""
+    matrix, upper = np.zeros((len(fit.terms),) * 2), np.triu_indices(len(fit.terms))
+    matrix[upper] = matrix.T[upper] = [*map(float, table["covariance"])]
+    blank = [*table.get("blank", ())]
+    matrix[blank] = matrix.T[blank] = np.nan
+    return matrix
+
+
+def rows(fit: Regression, table: Table, *, rounded: bool = False) -> Iterator[Row]:
+    """Yield a row for each term, `rounded` to the third digit of its error; a ratio beyond floats is None."""
     for place, (term, text) in enumerate(zip(fit.terms, table["params"], strict=True)):
+        if place in table.get("blank", ()):
+            yield term.name, *[None] * (len(HEADER) - 1)
+            continue
         variance = float(table["covariance"][row_start(place, len(fit.terms))])
         coefficient, error = float(text), sqrt(max(variance, 0.0))
+        if rounded and error:
+            coefficient, error = (round(one, 2 - floor(log10(error))) for one in (coefficient, error))
         low, high = coefficient - Z_95 * error, coefficient + Z_95 * error
         test = (z := coefficient / error, erfc(abs(z) / sqrt(2))) if error else (None, None)
         ratios = (

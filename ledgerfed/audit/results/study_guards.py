@@ -1,5 +1,8 @@
 """Why a model must not be released. The reason names a rare level, so it is for members only.
 
+From rules 9 on, a small cell redacts the terms that single it out, and a model is withheld only if no slope
+is left, or if its outcome or treatment has a small cell. Before, any small cell withheld it.
+
 A model, like its propensity model, needs `min_cell` rows:
 - in each guard and each cell of the cross table that its plan names;
 - in whatever its binary terms single out together (`small_cells`), and at both values of a binary outcome;
@@ -14,18 +17,17 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
 
 import numpy as np
 
-from ledgerfed.audit.results.small_cells import Numbers, short_combination
+from ledgerfed.audit.results.small_cells import Numbers, in_short_combinations
+from ledgerfed.audit.results.study_estimable import reasons, reference_in
 from ledgerfed.audit.results.study_words import ROUGH, Table
 from ledgerfed.consensus.totals.statistics.linear import symmetric
+from ledgerfed.consensus.totals.statistics.newton import SEPARATED
 from ledgerfed.protocol.analysis_plan import BINOMIAL, MILLION, AnalysisPlan, Regression, Term
 from ledgerfed.protocol.fit_methods import NONROBUST, RANDOM
 from ledgerfed.protocol.payload import row_start
-
-_NAMED: Final = 4
 
 
 def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | None:
@@ -34,8 +36,10 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
         return None
     models = [(fit, table), *([] if fit.propensity is None else [(fit.propensity, table["propensity"])])]
     for model, own in models:
-        for cell in _small_cells(model, own, plan.min_cell):
+        for cell in _small_cells(model, own, plan):
             return f"there are fewer {cell} than min_cell = {plan.min_cell}; merge levels, or drop the term"
+    if plan.rules is not None and fit.slopes and len(redacted_terms(fit, table, plan)) == len(fit.terms):
+        return f"each term has a cell with fewer rows or events than min_cell = {plan.min_cell}; merge levels"
     if table["status"] == ROUGH:
         return f"a cell without events can be why {table['about']} has not converged; drop that term"
     if plan.rules is None and _lacks_counts(fit, table, plan.min_cell):
@@ -56,38 +60,60 @@ def cells_by_arm(propensity: Table) -> dict[int, list[int]]:
     }
 
 
-def _small_cells(fit: Regression, table: Table, least: int) -> Iterator[str]:
-    named = zip((*fit.guards, *fit.cross_table), table["cells"], strict=True)
-    yield from (name for name, rows in named if rows < least)
+def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int]:
+    """Return the terms that a release leaves blank; with any, the intercept too."""
+    found = {*reasons(table)}
+    if plan.rules is None or plan.min_cell <= 1:
+        return found
+    small = {name for name, rows in zip(fit.guards, table["cells"], strict=False) if rows < plan.min_cell}
+    found |= {
+        at
+        for at, term in enumerate(fit.terms)
+        if any(
+            name.startswith((f"rows with {term.name} above ", f"rows with {term.name} below "))
+            for name in small
+        )
+    }
+    for one in fit.categories:
+        found |= {
+            term
+            for guard, own in zip(one.guards[1:], one.terms, strict=True)
+            if fit.guards[guard] in small
+            for term in own
+        }
+        if fit.guards[one.guards[reference_in(one, table)]] in small:
+            interacts = any(own[1:] for own in one.terms)
+            found |= {*range(len(fit.terms))} if interacts else {own[0] for own in one.terms}
     if "cross" in table:
-        yield from _small_by_values(fit, table["cross"], least)
+        found |= _in_small_cells(fit, table, plan.min_cell)
+    return found | {0} if found and fit.has_intercept else found
 
 
-def _small_by_values(fit: Regression, cross: Table, least: int) -> Iterator[str]:
-    names = [fit.slopes[term].name for term in cross["terms"]]
-    rows = np.array(symmetric(cross["rows"], len(names) + 1), np.float64)
+def _small_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
+    """Yield the small cells that withhold a whole model."""
+    named = [*zip((*fit.guards, *fit.cross_table), table["cells"], strict=True)]
+    yield from (name for name, rows in named[: plan.rules and fit.outcome_guards] if rows < plan.min_cell)
+    cross = table.get("cross", {"events": ()})
+    if cross["events"] and cross["events"][0] < plan.min_cell:
+        yield "events"
+    if cross["events"] and cross["is_binary"] and cross["rows"][0] - cross["events"][0] < plan.min_cell:
+        yield "rows without an event"
 
-    def cell_of(columns: list[int]) -> str:
-        own = [names[at - 1] for at in columns if at]
-        return f" in a cell of {', '.join(own[:_NAMED])}{', …' * (len(own) > _NAMED)}" if own else ""
 
-    def is_cell(vector: Numbers) -> bool:
-        """Whole numbers add up to the sum of their squares only if each is 0 or 1."""
-        return bool(vector @ rows @ vector == vector @ rows[0])
-
-    if found := short_combination(rows, least):
-        yield f"rows{cell_of(found)}"
-    if not cross["events"]:
-        return
-    if len(names) < len(fit.slopes):  # no cross table follows from the coefficients
-        rows = rows[:1, :1]
-    events = np.array(symmetric(cross["events"], len(rows)), np.float64)
-    for fate, counts in [
-        ("events", events),
-        *[("rows without an event", rows - events)] * cross["is_binary"],
-    ]:
-        if found := short_combination(counts, least, is_cell):
-            yield f"{fate}{cell_of(found)}"
+def _in_small_cells(fit: Regression, table: Table, least: int) -> set[int]:
+    """Return the binary terms that single out few rows; if all are binary, also few events or others."""
+    cross = table["cross"]
+    dropped = {term for term, reason in reasons(table).items() if reason != SEPARATED}
+    terms = [-1, *(term + fit.has_intercept for term in cross["terms"])]
+    rows = np.array(symmetric(cross["rows"], len(terms)), np.float64)
+    tables: list[tuple[Numbers, Numbers | None]] = [(rows, None)]
+    if cross["events"] and len(cross["terms"]) == len(fit.slopes):  # else no cross table follows
+        events = np.array(symmetric(cross["events"], len(terms)), np.float64)
+        tables += [(one, rows) for one in (events, rows - events)[: 1 + cross["is_binary"]]]
+    kept = [at for at, term in enumerate(terms) if term not in dropped]
+    return {terms[at] for counts, of in tables for at in in_short_combinations(counts, least, kept, of)} - {
+        -1
+    }
 
 
 def _lacks_counts(fit: Regression, table: Table, least: int) -> bool:

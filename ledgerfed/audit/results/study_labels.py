@@ -6,7 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ledgerfed.protocol.analysis_plan import Variable
@@ -14,17 +14,30 @@ from ledgerfed.protocol.analysis_plan import Variable
 _BETWEEN_FACTORS: Final = re.compile(r":(?![^\[]*\])(?![^(]*\))")
 _CONTRAST: Final = re.compile(r"(?P<factor>.+?)\[T\.(?P<level>.*)\]")
 _CALL: Final = re.compile(r"(?:np\.)?(?P<function>\w+)\((?P<inner>.*)\)")
+_PIECE: Final = re.compile(r"rcs\((?P<column>.*)\)\[(?P<piece>\d)\]")
 
 
-def term_labels(terms: Sequence[str], codebook: Sequence[Variable], *, short: bool = False) -> dict[str, str]:
+def column_label(variable: Variable) -> str:
+    """Return a column's label, or else its name, with its unit."""
+    return (variable.label or variable.name) + f" ({variable.measured_in})" * bool(variable.measured_in)
+
+
+def term_labels(
+    terms: Sequence[str],
+    codebook: Sequence[Variable],
+    *,
+    short: bool = False,
+    references: Mapping[str, str] | None = None,
+) -> dict[str, str]:
     """Return labels such as "treatment: penicillamine against placebo"; a term that has none is left out.
 
-    `short` ones, for a plot, lack the reference level.
+    `short` ones, for a plot, lack the reference level. That is in `references`, or else the one without a
+    term.
     """
     factors = {term: _BETWEEN_FACTORS.split(term) for term in terms}
     known = {factor for parts in factors.values() for factor in parts}
     found = {
-        term: [_label(factor, None if short else known, codebook) for factor in parts]
+        term: [_label(factor, None if short else known, codebook, references or {}) for factor in parts]
         for term, parts in factors.items()
     }
     labels = {
@@ -35,7 +48,9 @@ def term_labels(terms: Sequence[str], codebook: Sequence[Variable], *, short: bo
     return labels if len({*labels.values()}) == len(labels) else {}
 
 
-def _label(factor: str, known: set[str] | None, codebook: Sequence[Variable]) -> str | None:
+def _label(
+    factor: str, known: set[str] | None, codebook: Sequence[Variable], references: Mapping[str, str]
+) -> str | None:
     contrast = _CONTRAST.fullmatch(factor)
     spelled = contrast["factor"] if contrast else factor
     named = [
@@ -47,12 +62,20 @@ def _label(factor: str, known: set[str] | None, codebook: Sequence[Variable]) ->
     name = variable.label or variable.name
     if contrast and known is None:
         return f"{name}: {contrast['level']}"
+    if contrast and (reference := references.get(variable.name)) is not None:
+        return (
+            f"{name}: {reference}, the reference"
+            if reference == contrast["level"]
+            else f"{name}: {contrast['level']} against {reference}"
+        )
+    if piece := _PIECE.fullmatch(spelled):
+        return f"{name}, spline {piece['piece']}"
     if contrast and known is not None:
         others = [level for level in variable.levels if f"{spelled}[T.{level}]" not in known]
         return f"{name}: {contrast['level']} against {others[0]}" if len(others) == 1 else None
     call = _CALL.fullmatch(spelled)
     if call is None or call["function"] == "Q" or spelled == variable.name:
-        return f"{name} ({variable.measured_in})" if variable.measured_in else name
+        return column_label(variable)
     if call["function"] == "I":
         return None
     return f"{call['function']} of {name}" + f" ({variable.measured_in})" * bool(variable.measured_in)

@@ -14,10 +14,11 @@ from ledgerfed.audit.results.study_curves import chi_square_tail
 from ledgerfed.audit.results.study_fits import RATIOS
 from ledgerfed.audit.results.study_guards import cells_by_arm
 from ledgerfed.audit.results.study_parts import Counter, Part, exactly
+from ledgerfed.audit.results.study_weights import on_capped, on_propensity, rows_in_words
 from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure
 from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Regression
-from ledgerfed.protocol.fit_methods import CLUSTER, FIXED, LARGEST_PROPENSITY_WEIGHT, NONROBUST
+from ledgerfed.protocol.fit_methods import CLUSTER, FIXED, NONROBUST
 
 HETEROGENEITY: Final = "heterogeneity"
 PH_TEST: Final = "ph_test"
@@ -67,12 +68,10 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = ex
     methods, members = fit.methods, table["members"]
     if table["idle"]:
         same = "the same outcome" if fit.family == BINOMIAL else "no event"
-        yield f"{_rows(shown, table['idle'])} inform no coefficient: at their sites, all have {same}"
-    if table["capped"]:
-        yield (
-            f"{_rows(shown, table['capped'])} would weigh more than {LARGEST_PROPENSITY_WEIGHT:,}, and have "
-            "that weight: the groups hardly overlap there; narrow the subset"
-        )
+        yield f"{rows_in_words(shown, table['idle'])} inform no coefficient: at their sites, all have {same}"
+    yield from on_capped(table, shown)
+    if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
+        yield 'the standard errors take the rows of a patient as independent; use cov_type="HC0"'
     if fit.weights is not None and methods.cov_type == NONROBUST and not methods.frequencies:
         yield 'the standard errors suit counts or precisions; sampling weights need cov_type="HC0"'
     if methods.cov_type == CLUSTER and members < _FEW_CLUSTERS:
@@ -91,14 +90,7 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = ex
         yield from [
             f"after weighting, the groups still differ by more than {_IMBALANCE} SD in {', '.join(left)}"
         ] * bool(left)
-        if table["propensity"]["status"] == "separation":
-            term = table["propensity"]["about"] if shown is exactly else "a term"
-            yield (
-                f"{term} predicts the treatment perfectly, so some rows have no "
-                "counterpart in the other group; merge its levels, or narrow the subset"
-            )
-        elif table["propensity"]["status"] != "done":
-            yield "the propensity model has not fully converged, so the weights are rough"
+        yield from on_propensity(table, shown)
 
 
 def released_balance(part: Part, table: Table, shown: Counter) -> Part:
@@ -125,11 +117,6 @@ def is_overdispersed(table: Table) -> bool:
     """Return whether counts vary more than a Poisson model allows, and more so than chance would have it."""
     freedom = max(1, table["rows"] - len(table["terms"]))
     return (figure(table.get("dispersion")) or 0) > max(_OVERDISPERSED, 1 + 3 * sqrt(2 / freedom))
-
-
-def _rows(shown: Counter, count: int) -> str:
-    found = shown(count)
-    return "a few rows" if found is None else f"{'about ' * (shown is not exactly)}{found:,} rows"
 
 
 def _on_dispersion(fit: Regression, table: Table) -> Iterator[str]:

@@ -5,7 +5,8 @@ The rules are those of output checking in trusted research environments:
 - margins and percentages follow from the rounded cells;
 - a curve is computed again from its rounded cumulative counts. Its log-rank tests stay exact, and its
   medians keep three digits;
-- a model has no covariance matrix and no pull. It is withheld if it has a small cell (`study_guards`);
+- a model has no covariance matrix and no pull. A small cell redacts terms, or withholds it (`study_guards`).
+  Beside a redacted term, the others keep three digits of their errors;
 - a model that is withheld and one that fails for its rows read alike, and name no term or level;
 - a released result holds nothing of the exact one that it does not show.
 
@@ -17,17 +18,18 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.audit.results import study_describe, study_fits, study_methods
-from ledgerfed.audit.results.study import Shown, on_neighbours
+from ledgerfed.audit.results import study_describe, study_fits, study_methods, study_splines
+from ledgerfed.audit.results.study import Shown, counts_rows_twice, on_neighbours, on_sites
 from ledgerfed.audit.results.study_differences import with_differences
-from ledgerfed.audit.results.study_guards import why_withheld
+from ledgerfed.audit.results.study_estimable import without_terms
+from ledgerfed.audit.results.study_guards import redacted_terms, why_withheld
 from ledgerfed.audit.results.study_parts import FLOW
 from ledgerfed.audit.results.study_release_counts import (
     Rule,
-    released_curves,
     released_flow,
     released_table_one,
 )
+from ledgerfed.audit.results.study_release_curves import released_curves
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
 
@@ -44,7 +46,7 @@ def released(shown: Shown) -> Shown:
     shown = shown.in_all_bins()
     rule = Rule(plan.min_cell, plan.round_to or ROUND_TO)
     bare = replace(shown, rows=(), notes=(), table={}, logrank=None, pulls={}, unexplained=None)
-    bare = replace(bare, stratified_logrank=None, parts=(), is_released=True)
+    bare = replace(bare, references={}, stratified_logrank=None, parts=(), is_released=True)
     if _is_withheld(shown, plan):
         why = f"it has no estimate, or a cell may have fewer rows than min_cell = {rule.min_cell}"
         return _withheld(bare, f"{why}; members find the cause and the remedy in the exact result")
@@ -54,18 +56,19 @@ def released(shown: Shown) -> Shown:
         return bare
     if (rows := rule.count(shown.table["rows"])) is None:
         return _withheld(bare, f"it has fewer rows than min_cell = {rule.min_cell}; add rows")
+    if counts_rows_twice(shown) and plan.min_cell > 1:
+        return _withheld(bare, "its counts are of rows, and some patients have several; keep one row of each")
     found = _with_figures(bare, shown, plan, rule)
     if not found.rows:
         why = f"no group has enough rows for min_cell = {rule.min_cell}; merge groups, or add rows"
         return _withheld(bare, why)
     left_out = rule.count(shown.table["left_out"])
     incomplete = [f"about {left_out:,} incomplete rows were left out"] if left_out else []
-    notes = (*incomplete, *found.notes, *on_neighbours(shown.neighbours))
+    notes = (*on_sites(shown), *incomplete, *found.notes, *on_neighbours(shown.neighbours))
     rows = found.table["rows"] if isinstance(shown.analysis, Describe) else rows
     flow = [released_flow(part, rows, rule) for part in shown.parts if part.name == FLOW]
-    return replace(
-        found, table={**found.table, "left_out": left_out}, notes=notes, parts=(*flow, *found.parts)
-    )
+    sizes = {"left_out": left_out} | ({} if shown.sites is None else {"members": shown.table["members"]})
+    return replace(found, table={**found.table, **sizes}, notes=notes, parts=(*flow, *found.parts))
 
 
 def _withheld(bare: Shown, why: str) -> Shown:
@@ -90,18 +93,34 @@ def _with_figures(bare: Shown, exact: Shown, plan: AnalysisPlan, rule: Rule) -> 
     if isinstance(analysis, Curves):
         return released_curves(bare, exact, rule)
     assert analysis is not None
-    events = exact.table["events"]
-    table = {key: exact.table[key] for key in ("sums", "matrices")}
-    table |= {"rows": rule.count(exact.table["rows"]), "events": events and rule.count(events)}
+    return _released_fit(bare, exact, analysis, plan, rule)
+
+
+def _released_fit(bare: Shown, exact: Shown, fit: Regression, plan: AnalysisPlan, rule: Rule) -> Shown:
+    events, blank = exact.table["events"], redacted_terms(fit, exact.table, plan)
+    left = without_terms(exact.table, blank) if blank else exact.table
+    table = {key: exact.table[key] for key in ("sums", "matrices", "dispersion") if key in exact.table}
+    table |= {key: rule.count(exact.table[key]) for key in ("rows", "patients") if key in exact.table}
+    table |= {"events": events and rule.count(events)}
+    redacted = [
+        f"terms without figures have a cell of fewer than {rule.min_cell} rows or events, or no estimate"
+    ]
     rounded = [f"the numbers of rows and events are rounded to {rule.round_to}"] * (rule.round_to > 1)
-    table |= {key: exact.table[key] for key in ("dispersion",) if key in exact.table}
-    of_methods = () if plan.has_flags else study_methods.notes(analysis, exact.table, plan, rule.count)
-    notes = (*study_fits.notes(analysis, complete), *of_methods, *rounded)
-    parts = tuple(
-        study_methods.released_balance(part, exact.table, rule.count)
-        if part.name == study_methods.BALANCE
-        else part
-        for part in exact.parts
-        if part.name != FLOW
+    of_methods = () if plan.has_flags else study_methods.notes(fit, left, plan, rule.count)
+    notes = (*redacted * bool(blank), *study_fits.notes(fit, {**left, "left_out": 0}), *of_methods, *rounded)
+    parts = (
+        () if plan.has_flags else (*study_methods.parts(fit, left), *study_splines.parts(fit, left, blank))
     )
-    return replace(bare, rows=exact.rows, table=table, notes=notes, parts=parts)
+    return replace(
+        bare,
+        rows=tuple(study_fits.rows(fit, left, rounded=bool(blank) and plan.min_cell > 1)),
+        table=table,
+        notes=notes,
+        parts=tuple(
+            study_methods.released_balance(part, left, rule.count)
+            if part.name == study_methods.BALANCE
+            else part
+            for part in parts
+        ),
+        references=exact.references,
+    )

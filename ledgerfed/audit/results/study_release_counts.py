@@ -1,13 +1,14 @@
-"""Redacts and rounds the counts of Table 1, of survival curves and of flows, for `study_release`.
+"""Redacts and rounds the counts of Table 1 and of flows, for `study_release`.
 
 Rules:
 - no redacted count follows from the other counts. Where it would, a size or a column's largest cell is
   rounded down instead of up. Other rows give that table by plain rounding, so knowing the rule is no help;
 - the rows that remain in a flow of patients are sums of its rounded counts;
 - a mean, an SD and quartiles need `min_cell` rows outside the fullest bin. With three bins or fewer they give
-  the counts away, so then each needs so many. They are rounded to the SD's third digit;
-- a curve's size and cumulative counts go to the middle of steps that are wider than `min_cell`, and 0 stays
-  0. It ends where fewer than `min_cell` seem to be at risk.
+  the counts away, so then each needs so many. They are rounded to the SD's third digit, and from rules 9
+  on quartiles keep three digits of their own, and three different ones in a large bin are enough;
+- from rules 9 on, a percentage is of the rounded group size less the missing values. There is none where 100
+  would stand beside a redacted cell.
 
 Internal: it may change in any release.
 """
@@ -16,14 +17,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import accumulate, groupby
+from itertools import groupby
 from math import floor, log10
 from typing import Any, Final
 
 from ledgerfed.audit.results.study import Shown
-from ledgerfed.audit.results.study_curves import interval_of
 from ledgerfed.audit.results.study_parts import Part
-from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.study_words import Row
 
 Count = int | None
@@ -73,15 +72,19 @@ def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     ]
     sizes = [size for size, _ in groups]
     rows: list[Row] = []
+    is_of_rules_9 = exact.plan is not None and exact.plan.rules is not None
     for at, (_, records) in enumerate(groupby(exact.records(), lambda row: row["column"])):
-        rows += _rows_of_column(columns[at], [*records], [cells[at] for _, cells in groups], rule)
+        of_column = [cells[at] for _, cells in groups]
+        rows += _rows_of_column(columns[at], [*records], of_column, rule, sizes if is_of_rules_9 else None)
     if (whole := _margin(sizes)) is None:
         return bare
     notes = [
         f"counts below {rule.min_cell} are redacted, with any figure that would show one"
         * (rule.min_cell > 1),
         f"counts are rounded to {rule.round_to}" * (rule.round_to > 1),
-        "totals and percentages are of the counts that are shown",
+        "totals are of the counts that are shown, and percentages of a group's size less its missing values"
+        if is_of_rules_9
+        else "totals and percentages are of the counts that are shown",
     ]
     table = {"rows": whole, "groups": [*sizes, whole]}
     return replace(bare, rows=tuple(rows), table=table, notes=tuple(filter(None, notes)))
@@ -131,12 +134,20 @@ def _margin(cells: Iterable[Count]) -> Count:
 
 
 def _rows_of_column(
-    column: Mapping[str, Any], records: Sequence[Mapping[str, Any]], groups: list[list[Count]], rule: Rule
+    column: Mapping[str, Any],
+    records: Sequence[Mapping[str, Any]],
+    groups: list[list[Count]],
+    rule: Rule,
+    sizes: Sequence[Count] | None,
 ) -> Iterator[Row]:
-    """Yield a column's rows; `groups` has its cells, and the last of its `records` may be of all groups."""
+    """Yield a column's rows; `groups` has its cells, and the last of its `records` may be of all groups.
+
+    From rules 9 on, there are the groups' `sizes`.
+    """
     are_shown = [
-        cells[0] is not None and _hides_its_counts(bins, rule)
-        for cells, bins in zip(groups, column["counts"], strict=False)
+        cells[0] is not None
+        and (_hides_its_counts(bins, rule) or (sizes is not None and _is_spread(column, place, rule)))
+        for place, (cells, bins) in enumerate(zip(groups, column["counts"], strict=False))
     ]
     are_shown.append(all(are_shown))
     groups = [*groups, [*map(_margin, zip(*groups, strict=True))]]
@@ -145,8 +156,16 @@ def _rows_of_column(
         cell, place = divmod(at, width)
         *counts, missing = groups[place]
         count, whole = counts[cell], _margin(counts)
+        if sizes is not None:
+            whole = max(count or 0, ([*sizes, _margin(sizes)][place] or 0) - (missing or 0))
         percent = 100 * count / whole if count is not None and whole and "mean" not in column else None
-        figures = _rounded(row) if "mean" in column and are_shown[place] else [None] * len(_FIGURES)
+        if sizes is not None and None in counts and round(percent or 0, 1) == 100:
+            percent = None
+        figures = (
+            _rounded(row, keeps_digits=sizes is not None)
+            if "mean" in column and are_shown[place]
+            else [None] * len(_FIGURES)
+        )
         yield row["column"], row["level"], row["group"], count, missing, percent, *figures
 
 
@@ -157,84 +176,16 @@ def _hides_its_counts(bins: Sequence[int], rule: Rule) -> bool:
     return rule.count(sum(filled[:-1])) is not None
 
 
-def _rounded(row: Mapping[str, Any]) -> list[float | None]:
+def _is_spread(column: Mapping[str, Any], place: int, rule: Rule) -> bool:
+    """Return whether the quartiles show many values, although a generous range puts them into one bin."""
+    bins = column["counts"][place]
+    is_large = "quartiles" in column and max(bins) >= 4 * max(1, rule.min_cell)
+    return is_large and 4 * max(bins) > 3 * sum(bins) and len({*column["quartiles"][place]}) == 3
+
+
+def _rounded(row: Mapping[str, Any], *, keeps_digits: bool) -> list[float | None]:
     if not row["sd"]:
         return [row[name] for name in _FIGURES]
-    return [round(row[name], 2 - floor(log10(row["sd"]))) for name in _FIGURES]
-
-
-def released_curves(bare: Shown, exact: Shown, rule: Rule) -> Shown:
-    """Return the curves of the groups that are large enough, computed from rounded counts."""
-    curves, sizes, events, small = [], [], [], []
-    for place, (group, records) in enumerate(groupby(exact.records(), lambda row: row["group"])):
-        own = [*records]
-        if rows := [*_curve(own, rule)] if rule.count(own[0]["at_risk"]) else []:
-            curves.append((exact.table["edges"][place][: len(rows) + 1], rows))
-            sizes.append(rule.midpoint(own[0]["at_risk"]))
-            events.append(rule.midpoint(sum(row["events"] for row in own)))
-        else:
-            small.append(group)
-    table = {
-        "rows": sum(sizes),
-        "events": _unless_small(sum(events), rule) or None,
-        "common": exact.table["common"],
-        "edges": [edges for edges, _ in curves],
-        "at_risk": [[row[2] for row in rows] for _, rows in curves],
-        "beyond": [None] * len(curves),
-    }
-    rounded = (
-        f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
-        f"of {rule.step}, and survival follows from these. Counts below {rule.min_cell} are redacted, and a "
-        "curve ends where fewer are at risk. Log-rank tests and medians are of the exact counts"
-    )
-    notes = [rounded] * (rule.step > 1)
-    notes += ["a group has too few rows for a curve, and so for a log-rank test"] * bool(small)
-    rows = [row for _, own_rows in curves for row in own_rows]
-    found = replace(bare, rows=tuple(rows), table=table, notes=tuple(notes))
-    found = replace(found, parts=tuple(_parts_of_curves(found, exact, rule)))
-    return (
-        found if small else replace(found, logrank=exact.logrank, stratified_logrank=exact.stratified_logrank)
-    )
-
-
-def _parts_of_curves(found: Shown, exact: Shown, rule: Rule) -> Iterator[Part]:
-    """Yield the estimates at times from the released curves, and the medians of groups with enough events."""
-    at_times, medians = exact.part(AT_TIMES), exact.part(MEDIANS)
-    if at_times is None or medians is None:
-        return
-    curves = {group: [*own] for group, own in groupby(found.rows, lambda row: row[0])}
-    rows: list[Row] = []
-    for row in (row for row in at_times.records() if row["group"] in curves):
-        estimates = [own[5:] for own in curves[row["group"]] if own[1] == row["time"]] or [(None,) * 3]
-        at_risk = _unless_small(rule.midpoint(row["at_risk"]), rule) or None
-        rows.append((row["group"], row["time"], at_risk, *estimates[0]))
-    yield at_times if rule.step == 1 else replace(at_times, rows=tuple(rows))
-    rows = []
-    for row in (row for row in medians.records() if row["group"] in curves):
-        events = _unless_small(rule.midpoint(row["events"]), rule)
-        times = (row[key] and events and float(f"{row[key]:.3g}") for key in ("median", "lower", "upper"))
-        rows.append((row["group"], rule.midpoint(row["rows"]), events, *times))
-    yield medians if rule.step == 1 else replace(medians, rows=tuple(rows))
-
-
-def _curve(records: Sequence[Mapping[str, Any]], rule: Rule) -> Iterator[Row]:
-    size, survival, greenwood = rule.midpoint(records[0]["at_risk"]), 1.0, 0.0
-    died, left = (
-        [*map(rule.midpoint, accumulate((row[key] for row in records), initial=0))]
-        for key in ("events", "censored")
-    )
-    for at, row in enumerate(records):
-        if (at_risk := size - died[at] - left[at]) < max(1, rule.min_cell):
-            return
-        events = min(at_risk, died[at + 1] - died[at])
-        survival *= 1 - events / at_risk
-        greenwood += events / (at_risk * (at_risk - events)) if survival else 0.0
-        estimate = [None] * 3 if row["survival"] is None else [survival, *interval_of(survival, greenwood)]
-        if rule.step == 1:
-            estimate = [row["survival"], row["lower"], row["upper"]]
-        counts = (_unless_small(count, rule) for count in (events, left[at + 1] - left[at]))
-        yield row["group"], row["time"], at_risk, *counts, *estimate
-
-
-def _unless_small(rounded: int, rule: Rule) -> Count:
-    return None if 0 < rounded < rule.min_cell else rounded
+    own = (abs(row[name]) if keeps_digits and name not in ("mean", "sd") else 0 for name in _FIGURES)
+    scales = (min(row["sd"], value or row["sd"]) for value in own)
+    return [round(row[name], 2 - floor(log10(scale))) for name, scale in zip(_FIGURES, scales, strict=True)]

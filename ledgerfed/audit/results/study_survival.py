@@ -12,7 +12,8 @@ from collections.abc import Iterator, Sequence
 from itertools import count, pairwise
 from typing import Final
 
-from ledgerfed.audit.results.study_curves import interval_of
+from ledgerfed.audit.results.study_curves import estimate_of, interval_of
+from ledgerfed.audit.results.study_incidence import estimate_name
 from ledgerfed.audit.results.study_parts import Part
 from ledgerfed.audit.results.study_words import Row, Table, figure, group_names
 from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves
@@ -24,11 +25,11 @@ _HALF: Final = 0.5
 _ROUNDING: Final = 1e-9
 
 
-def parts(analysis: Curves, table: Table, plan: AnalysisPlan) -> tuple[Part, Part]:
-    """Return the estimates at the asked times, or at a few round ones, and the medians."""
+def parts(analysis: Curves, table: Table, plan: AnalysisPlan) -> tuple[Part, ...]:
+    """Return the estimates at the asked times, or at a few round ones; and of survival, the medians."""
     groups, times = group_names(analysis.by, plan), analysis.times or _round_times(analysis.edges, table)
     estimates = (
-        (group, time / MILLION, *_at(table, place, analysis.edges.index(time)))
+        (group, time / MILLION, *_at(analysis, table, place, analysis.edges.index(time)))
         for place, group in enumerate(groups)
         for time in times
     )
@@ -36,16 +37,13 @@ def parts(analysis: Curves, table: Table, plan: AnalysisPlan) -> tuple[Part, Par
         (group, table["at_risk"][place][0], sum(table["events"][place]), *_median(table["steps"][place]))
         for place, group in enumerate(groups)
     )
-    return (
-        Part(
-            AT_TIMES, "Survival", ("group", "time", "at_risk", "survival", "lower", "upper"), tuple(estimates)
-        ),
-        Part(
-            MEDIANS,
-            "Median survival",
-            ("group", "rows", "events", "median", "lower", "upper"),
-            tuple(medians),
-        ),
+    title = "Survival" if analysis.competing is None else "Cumulative incidence"
+    header = ("group", "time", "at_risk", estimate_name(analysis), "lower", "upper")
+    at_times = Part(AT_TIMES, title, header, tuple(estimates))
+    if analysis.competing is not None:
+        return (at_times,)
+    return at_times, Part(
+        MEDIANS, "Median survival", ("group", "rows", "events", "median", "lower", "upper"), tuple(medians)
     )
 
 
@@ -57,15 +55,15 @@ def _round_times(edges: Sequence[int], table: Table) -> list[int]:
     return [*next(own for own in ticks if {*own} <= {*edges})] or [last]
 
 
-def _at(table: Table, place: int, edge: int) -> Row:
+def _at(analysis: Curves, table: Table, place: int, edge: int) -> Row:
     """Return those at risk at an edge, and survival with its interval, carried on after the last row."""
     if not edge:
         first = [step for step in table["steps"][place][:1] if not float(step[1])]
         survival, greenwood = map(figure, first[0][3:]) if first else (1.0, 0.0)
-        return table["at_risk"][place][0], survival, *interval_of(survival, greenwood)
+        return table["at_risk"][place][0], *estimate_of(analysis, survival, greenwood)
     last = min(edge, len(table["survival"][place])) - 1
     survival, greenwood = (figure(table[key][place][last]) for key in ("survival", "greenwood"))
-    return table["at_end"][place][edge - 1], survival, *interval_of(survival, greenwood)
+    return table["at_end"][place][edge - 1], *estimate_of(analysis, survival, greenwood)
 
 
 def _median(steps: Sequence[Sequence[str]]) -> Row:

@@ -5,27 +5,32 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
 from ledgerfed.audit.results.study import Shown
-from ledgerfed.audit.results.study_fits import RATIOS
-from ledgerfed.audit.results.study_labels import term_labels
+from ledgerfed.audit.results.study_fits import ratio_name
+from ledgerfed.audit.results.study_incidence import estimate_name
+from ledgerfed.audit.results.study_splines import SPLINE_CURVES, reference_of
 from ledgerfed.audit.results.study_text import (
     basis_of,
     by_group,
     grid_of,
     grid_of_part,
+    label_of,
+    labels_of,
     marking_of,
     numbers_at_risk,
 )
 from ledgerfed.audit.results.value import Curve, Estimate, Figure, ForestPlot, LineChart, Table
+from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.analysis_plan import Curves, Regression
 
 _ON_CURVES = (
     "Survival at the ends of the time bins, joined by lines, with pointwise 95 % intervals (log-log)."
 )
+_ON_STEPS = "Estimates at the ends of the time bins, with pointwise 95 % intervals (log-log)."
 _ON_ESTIMATES = (
     "Estimates with 95 % intervals: for one unit of a number, and against the first level of a category."
 )
@@ -56,8 +61,8 @@ def table_of(shown: Shown) -> AnalysisTable:
         grid=grid_of(shown) if shown.rows else None,
         summary=numbers_at_risk(shown) if has_curves else None,
         figures=_figures(shown) if shown.rows else (),
-        labels=_labels(shown, short=False),
-        short_labels=_labels(shown, short=True),
+        labels=labels_of(shown),
+        short_labels=labels_of(shown, short=True),
         parts=[
             Table(
                 name=part.name,
@@ -79,56 +84,81 @@ def table_of(shown: Shown) -> AnalysisTable:
     )
 
 
-def _labels(shown: Shown, *, short: bool) -> dict[str, str]:
-    if not isinstance(shown.analysis, Regression) or shown.plan is None:
-        return {}
-    return term_labels([term.name for term in shown.analysis.terms], shown.plan.variables, short=short)
-
-
 def _figures(shown: Shown) -> tuple[Figure, ...]:
-    if isinstance(shown.analysis, Curves):
-        return (_survival(shown, shown.analysis),)
-    return (
-        (_forest(shown, shown.analysis),)
-        if isinstance(shown.analysis, Regression) and shown.analysis.slopes
-        else ()
-    )
+    analysis = shown.analysis
+    if isinstance(analysis, Curves):
+        return (_survival(shown, analysis),)
+    if not isinstance(analysis, Regression) or not analysis.slopes:
+        return ()
+    return _forest(shown, analysis), *spline_charts(shown)
+
+
+def spline_charts(shown: Shown) -> Iterator[LineChart]:
+    """Yield a regression's curve of each spline, with its pointwise interval."""
+    part, fit = shown.part(SPLINE_CURVES), shown.analysis
+    if part is None or not isinstance(fit, Regression):
+        return
+    ratio = ratio_name(fit)
+    names = ("value", "ratio", "ratio_lower", "ratio_upper") if ratio else ("value", "coef", "lower", "upper")
+    for spline in fit.splines:
+        if rows := [row for row in part.records() if row["column"] == spline.column]:
+            label = label_of(shown, spline.column)
+            yield LineChart(
+                title=f"Spline of {label} in {shown.name}",
+                x_title=label,
+                y_title=f"{ratio or 'difference'} against {readable(reference_of(spline))}",
+                curves=[Curve(label, *([row[name] for row in rows] for name in names))],
+                caption=f"A cubic spline with knots at {', '.join(spline.knots)}, and its 95 % interval.",
+            )
 
 
 def _survival(shown: Shown, analysis: Curves) -> LineChart:
-    """Return each group's curve in its pointwise interval; it joins the estimates at the bins' ends.
-
-    A step at a bin's end would overstate survival all through a long bin.
-    """
+    """Return each group's curve in its pointwise interval."""
+    name, has_steps = estimate_name(analysis), shown.sites is not None
     curves = [
-        _curve(group if analysis.by is None else f"{analysis.by} = {group}", rows)
+        curve_of(
+            group if analysis.by is None else f"{analysis.by} = {group}", rows, name, has_steps=has_steps
+        )
         for group, rows in by_group(shown).items()
     ]
     return LineChart(
         title=shown.title,
-        x_title=analysis.time,
-        y_title="survival",
+        x_title=label_of(shown, analysis.time),
+        y_title="survival" if analysis.competing is None else "cumulative incidence",
         curves=curves,
-        caption=_ON_CURVES,
+        caption=_ON_STEPS if has_steps else _ON_CURVES,
         of_shares=True,
     )
 
 
-def _curve(label: str, rows: Sequence[Mapping[str, Any]]) -> Curve:
-    """Return a curve from time 0 on; a survival of 0 or 1 has no interval, and stands for its ends."""
-    known = [row for row in rows if row["survival"] is not None and row["at_risk"]]
-    values = (
-        (1.0, *(row["survival"] if row[name] is None else row[name] for row in known))
-        for name in ("survival", "lower", "upper")
+def curve_of(label: str, rows: Sequence[Mapping[str, Any]], name: str, *, has_steps: bool) -> Curve:
+    """Return the curve of the estimate `name` from time 0 on; 0 and 1 stand for the ends of their interval.
+
+    Without steps it joins the bins' ends: in the long bins of earlier plans, a step would overstate survival.
+    """
+    known, first = (
+        [row for row in rows if row[name] is not None and row["at_risk"]],
+        float(name == "survival"),
     )
-    return Curve(label, (0.0, *(row["time"] for row in known)), *values)
+    times = [0.0, *(row["time"] for row in known)]
+    values = [
+        [first, *(row[name] if row[key] is None else row[key] for row in known)]
+        for key in (name, "lower", "upper")
+    ]
+    if not has_steps:
+        return Curve(label, times, *values)
+    return Curve(label, _twice(times)[1:], *(_twice(own)[:-1] for own in values))
+
+
+def _twice(values: Sequence[float]) -> list[float]:
+    return [value for value in values for _ in range(2)]
 
 
 def _forest(shown: Shown, fit: Regression) -> ForestPlot:
     """Return the terms but the intercept with their intervals: ratios, or a linear model's coefficients."""
-    ratio = RATIOS.get(fit.family)
+    ratio = ratio_name(fit)
     names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
-    rows = shown.records()[fit.has_intercept :]
+    rows = [row for row in shown.records()[fit.has_intercept :] if row["coef"] is not None]
     return ForestPlot(
         title=f"Forest plot of {shown.name}",
         x_title=ratio or "coefficient",

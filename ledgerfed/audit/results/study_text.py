@@ -12,16 +12,22 @@ from math import exp
 from typing import Any, Final
 
 from ledgerfed.audit.results.study import Shown
-from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_estimable import reasons
+from ledgerfed.audit.results.study_fits import ratio_name
+from ledgerfed.audit.results.study_incidence import estimate_name
+from ledgerfed.audit.results.study_labels import column_label, term_labels
 from ledgerfed.audit.results.study_methods import HETEROGENEITY
 from ledgerfed.audit.results.study_parts import Part
+from ledgerfed.audit.results.study_splines import SPLINE_CURVES
 from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.value import NO_FIGURE, Grid
+from ledgerfed.consensus.totals.statistics.newton import REFERENCE
 from ledgerfed.display.numbers import readable
 from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
 
 NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
 RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
+_WITHOUT_ESTIMATE: Final = {REFERENCE: "reference"}
 _TIMES: Final = 5
 """Into how many parts the times of the numbers at risk divide a curve."""
 
@@ -57,10 +63,18 @@ def basis_of(shown: Shown) -> str:
     events = sum(map(sum, events)) if isinstance(events, list) else events
     has_events = events is not None and getattr(shown.analysis, "family", "") not in ("gaussian", "poisson")
     at_least = "at least " * any(shown.table.get("beyond", ()))
+    patients, members = shown.table.get("patients") or shown.rows_used, shown.table.get("members")
+    are_repeated = patients < shown.rows_used and isinstance(shown.analysis, Regression)
     words = (
         "About " * shown.is_released
         + f"{shown.rows_used:,} rows"
-        + (f", {at_least}{events:,} events." if has_events else ".")
+        + (f" of {patients:,} patients" if are_repeated else "")
+        + ("" if shown.sites is None or members is None else f" from {members} of {shown.sites} sites")
+        + (
+            f", {at_least}{events:,} {'patients with an event' if are_repeated else 'events'}."
+            if has_events
+            else "."
+        )
     )
     is_binned = shown.plan is not None and shown.plan.has_flags
     tests = {
@@ -77,7 +91,7 @@ def basis_of(shown: Shown) -> str:
 
 def grid_of_part(shown: Shown, part: Part) -> Grid:
     """Return the readable form of one of an analysis's further tables."""
-    ratio = RATIOS.get(getattr(shown.analysis, "family", ""))
+    ratio = ratio_name(shown.analysis) if isinstance(shown.analysis, Regression) else None
 
     def effect(row: Record) -> str:
         value, low, high = (
@@ -89,9 +103,11 @@ def grid_of_part(shown: Shown, part: Part) -> Grid:
     columns: dict[str, Callable[[Record], str]] = {name: partial(_cell, name) for name in part.header}
     if part.name == AT_TIMES:
         columns = {name.replace("_", " "): columns[name] for name in part.header[:3]}
-        columns["survival (95 % CI)"] = lambda row: _with_interval(
-            row["survival"], row["lower"], row["upper"], ".3f"
-        )
+        columns[f"{part.header[3]} (95 % CI)"] = partial(_share_with_interval, shown, part.header[3])
+    if part.name == SPLINE_CURVES:
+        columns = {name: columns[name] for name in part.header[:2]} | {
+            f"{ratio or 'difference'} (95 % CI)": effect
+        }
     if part.name == MEDIANS:
         columns = {name: columns[name] for name in part.header[:3]} | {"median (95 % CI)": _median}
     if part.name == HETEROGENEITY:
@@ -100,6 +116,28 @@ def grid_of_part(shown: Shown, part: Part) -> Grid:
         columns[f"random-effects {ratio or 'coefficient'} (95 % CI)"] = effect
     cells = (tuple(text(row) for text in columns.values()) for row in part.records())
     return Grid(tuple(name.replace("smd_", "SMD ") for name in columns), tuple(cells), part.title)
+
+
+def _share_with_interval(shown: Shown, name: str, row: Record) -> str:
+    plan = shown.plan
+    is_rounded = (
+        shown.is_released and plan is not None and plan.rules and max(plan.min_cell, plan.round_to or 1) > 1
+    )
+    return _with_interval(row[name], row["lower"], row["upper"], ".2f" if is_rounded else ".3f")
+
+
+def label_of(shown: Shown, column: str) -> str:
+    """Return what a table or a figure calls a column: from rules 9 on, its label with its unit."""
+    plan = shown.plan
+    return column if plan is None or plan.rules is None else column_label(plan.variable(column))
+
+
+def labels_of(shown: Shown, *, short: bool = False) -> dict[str, str]:
+    """Return the labels of a regression's terms, as `term_labels` does."""
+    if not isinstance(shown.analysis, Regression) or shown.plan is None:
+        return {}
+    terms = [term.name for term in shown.analysis.terms]
+    return term_labels(terms, shown.plan.variables, short=short, references=shown.references)
 
 
 def _cell(name: str, row: Record) -> str:
@@ -161,7 +199,8 @@ def _nearest(values: Sequence[float], wanted: float) -> int:
 def _table_one(shown: Shown) -> Grid:
     lines: list[tuple[str, ...]] = []
     differences: dict[int, float | None] = {}
-    for column, records in groupby(shown.records(), lambda row: row["column"]):
+    for name, records in groupby(shown.records(), lambda row: row["column"]):
+        column = label_of(shown, name)
         levels = [[*groups] for _, groups in groupby(records, lambda row: row["level"])]
         for groups in levels:
             own = [*_described(column, groups)]
@@ -193,13 +232,23 @@ def _share(row: Record) -> str:
 
 
 def _life_table(shown: Shown, curves: Curves) -> Grid:
-    header = (curves.by or "group", curves.time, "at risk", "events", "censored", "survival (95 % CI)")
+    name, counts = (
+        estimate_name(curves),
+        ("at_risk", "events", *["competing"] * bool(curves.competing), "censored"),
+    )
+    group = "group" if curves.by is None else label_of(shown, curves.by)
+    header = (
+        group,
+        label_of(shown, curves.time),
+        *(one.replace("_", " ") for one in counts),
+        f"{name} (95 % CI)",
+    )
     rows = (
         (
             row["group"],
             readable(row["time"]),
-            *(count_text(row[count]) for count in ("at_risk", "events", "censored")),
-            _with_interval(row["survival"], row["lower"], row["upper"], ".3f"),
+            *(count_text(row[count]) for count in counts),
+            _share_with_interval(shown, name, row),
         )
         for row in shown.records()
     )
@@ -207,18 +256,21 @@ def _life_table(shown: Shown, curves: Curves) -> Grid:
 
 
 def _coefficients(shown: Shown, fit: Regression) -> Grid:
-    ratio = RATIOS.get(fit.family)
+    ratio, why = ratio_name(fit), reasons(shown.table)
+    labels = labels_of(shown) if shown.is_released and shown.sites is not None else {}
     interval = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
     rows = (
         (
-            row["term"],
-            _with_interval(*(row[name] for name in interval)),
+            labels.get(row["term"], row["term"]),
+            _WITHOUT_ESTIMATE.get(why[at], "not estimable")
+            if at in why
+            else _with_interval(*(row[name] for name in interval)),
             p_value(row["p"]),
             *([_number(row["coef"])] if ratio else []),
             _number(row["se"]),
             _number(row["z"], "z.2f"),
         )
-        for row in shown.records()
+        for at, row in enumerate(shown.records())
     )
     first = ("term", f"{ratio or 'coefficient'} (95 % CI)", "p")
     return Grid((*first, *(["coefficient"] if ratio else []), "SE", "z"), tuple(rows))

@@ -32,7 +32,7 @@ Row = tuple[Cell, ...]
 Table = Mapping[str, Any]
 
 
-def figure(text: str | None) -> float | None:
+def figure(text: str | float | None) -> float | None:
     """Return a number of a certified table, which writes it as a decimal text."""
     return None if text is None else float(text)
 
@@ -58,7 +58,7 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
             if table["rows"] or plan.has_flags
             else f"no row is complete{_PASSES * bool(analysis.subset)}; check its columns"
         )
-    treatment = analysis.propensity if isinstance(analysis, Regression) and "propensity" in table else None
+    treatment = analysis.propensity if not isinstance(analysis, Describe) and "propensity" in table else None
     if treatment is not None and "params" not in table["propensity"]:
         return f"in the propensity model, {problem_of(treatment, table['propensity'], plan)}"
     if status == "too-few-sites":
@@ -122,11 +122,16 @@ def _collinear(fit: Regression, about: str) -> str:
             f"the terms give the outcome {about!r} exactly, or it is constant; drop the term that repeats "
             "it, or narrow the outcome's range if that is far too wide"
         )
+    return f"the term {about!r} {on_aliased(fit)}"
+
+
+def on_aliased(fit: Regression) -> str:
+    """Return what is the matter with a term that the others explain, and the remedy."""
     constant = (
         "constant" if fit.has_intercept or fit.methods.baseline == COMMON else "constant within each member"
     )
     shared = 'baseline="common"' if fit.family == COX else 'site_effects="random"'
     return (
-        f"the term {about!r} is {constant}, or collinear with the terms before it; drop it, or narrow its "
+        f"is {constant}, or collinear with the terms before it; drop it, or narrow its "
         "range if that is far too wide" + f". To compare sites, use {shared}" * ("member" in constant)
     )

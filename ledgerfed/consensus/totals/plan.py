@@ -2,7 +2,8 @@
 
 Rules:
 - analyses advance side by side: a sum carries the next ask of each that is still running, in the plan's
-  order. In a statistics plan without flags, the first sum ends with a salt;
+  order, unless that does not fit any more and waits. In a statistics plan without flags, the first sum ends
+  with a salt;
 - there is no state but the totals, so every round replays the plan from its start;
 - all sums of a plan are over one roster. If a member leaves while asks remain, the plan begins again if that
   member allows it, and is halted otherwise: the difference of two sums would be its own figures;
@@ -23,7 +24,16 @@ from ledgerfed.consensus.totals.steps import Reply, Steps, fixed_steps, salt_ask
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig, plan_in
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.totals import Answered, Ask, FixedPlan, Progress, progress_of, sizes_of
+from ledgerfed.protocol.totals import (
+    MAX_BLOCKS,
+    MAX_NUMBERS,
+    Answered,
+    Ask,
+    FixedPlan,
+    Progress,
+    progress_of,
+    sizes_of,
+)
 
 _Table = Mapping[str, Any]
 
@@ -69,13 +79,12 @@ def _replayed(basis: bytes, sizes: tuple[int, ...], sums: tuple[Answered, ...]) 
         () if isinstance(plan, FixedPlan) or plan.has_flags else (salt_ask(len(analyses)),)
     )
     for answered in sums:
-        replies, salt = iter(_replies(_asks(reached) + salt, answered, sizes)), ()
-        reached = [
-            _advanced(steps, next(replies)) if isinstance(last, Ask) else last
-            for steps, last in zip(analyses, reached, strict=True)
-        ]
+        asks, salt = _asks(reached, salt), ()
+        for ask, reply in zip(asks, _replies(asks, answered, sizes), strict=True):
+            if ask.analysis < len(analyses):
+                reached[ask.analysis] = _advanced(analyses[ask.analysis], reply)
     tables = (table if isinstance(last, Ask) else last for table, last in zip(running, reached, strict=True))
-    progress = Progress(sizes, sums, _asks(reached) + salt, tuple(tables))
+    progress = Progress(sizes, sums, _asks(reached, salt), tuple(tables))
     return Progress.from_bytes(progress.to_bytes())  # the tables as every reader of a model has them
 
 
@@ -96,8 +105,15 @@ def _advanced(steps: Steps, reply: Reply | None) -> Ask | _Table:
         return table
 
 
-def _asks(reached: Sequence[Ask | _Table]) -> tuple[Ask, ...]:
-    return tuple(last for last in reached if isinstance(last, Ask))
+def _asks(reached: Sequence[Ask | _Table], salt: tuple[Ask, ...]) -> tuple[Ask, ...]:
+    """Return the asks of the next sum."""
+    asks: list[Ask] = []
+    for ask in (last for last in reached if isinstance(last, Ask)):
+        quantities = [one for taken in (*asks, ask, *salt) for one in taken.quantities]
+        integers, blocks = sum(one.integers for one in quantities), sum(one.blocks for one in quantities)
+        if not asks or (integers <= MAX_NUMBERS and blocks <= MAX_BLOCKS):
+            asks.append(ask)
+    return (*asks, *salt)
 
 
 def _replies(asks: Sequence[Ask], answered: Answered, sizes: tuple[int, ...]) -> list[Reply]:

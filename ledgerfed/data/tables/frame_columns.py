@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import sys
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Final
 
 import narwhals as nw
 import numpy as np
@@ -12,6 +13,8 @@ from numpy.typing import NDArray
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.data.tables.keys import row_names
 from ledgerfed.errors import InvalidValueError
+
+_NA_OF_R: Final = -(2**31)
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,17 +39,24 @@ def opened(frame: Any) -> nw.DataFrame[Any]:
     """Return a pandas, polars or pyarrow frame with text as column names, as pandas may have numbers there.
 
     Raises:
-        InvalidValueError: it is no such frame, or has a column twice.
+        InvalidValueError: it is no such frame, has a column twice, or has R's NA as a number.
     """
     try:
         found: nw.DataFrame[Any] = nw.from_native(frame, eager_only=True)
-        return found.rename({name: str(name) for name in found.columns})
+        found = found.rename({name: str(name) for name in found.columns})
     except TypeError as error:
         raise InvalidValueError(
             f"a table is a pandas, polars or pyarrow frame, got {type(frame).__name__}"
         ) from error
     except nw.exceptions.DuplicateError as error:
         raise InvalidValueError("the table has two columns of one name; rename or drop one") from error
+    for name in found.columns if "rpycall" in sys.modules else ():
+        if found[name].dtype == nw.Int32 and (found[name] == _NA_OF_R).any():
+            raise InvalidValueError(
+                f"R's NA in the column {name!r} has arrived as {_NA_OF_R}; convert the frame after "
+                "options(reticulate.pandas_use_nullable_dtypes = TRUE), or pass a file"
+            )
+    return found
 
 
 def require_columns(table: nw.DataFrame[Any], **columns: str) -> None:

@@ -23,7 +23,8 @@ from ledgerfed.protocol.fit_methods import COMMON
 from ledgerfed.protocol.totals import Ask, Progress
 from ledgerfed.tasks.statistics.cases import Cases, cases_of
 from ledgerfed.tasks.statistics.common_baseline import PooledTimes
-from ledgerfed.tasks.statistics.counts import Sums, cell_sizes, table_one, value_counts
+from ledgerfed.tasks.statistics.counts import Sums, cell_sizes, grouped, part_counts, table_one, value_counts
+from ledgerfed.tasks.statistics.curve_answers import CurveRows
 from ledgerfed.tasks.statistics.fit_answers import FIT_STEPS
 from ledgerfed.tasks.statistics.follow_up import FollowUp, event_windows, merged_life_table
 from ledgerfed.tasks.statistics.planning import require_derivable
@@ -56,7 +57,7 @@ class SiteAnswers:
         """Return the sums for each quantity of an ask; InvalidValueError: its analysis has no such step."""
         del progress  # an ask has all that its answer depends on
         plan, analysis, numbers = self._plan, self._plan.analyses[ask.analysis], [*map(int, ask.numbers)]
-        if isinstance(analysis, Regression) and ask.step.removeprefix(PROPENSITY) in FIT_STEPS:
+        if not isinstance(analysis, Describe) and ask.step.removeprefix(PROPENSITY) in FIT_STEPS:
             rest = iter(numbers)
             model = self._model(ask, analysis, rest)
             with np.errstate(all="ignore"):  # far from any fit; what is not finite is held or refused
@@ -71,16 +72,21 @@ class SiteAnswers:
                 return table_one(plan, table, rows, numbers)
             case Describe() as table, "values":
                 return value_counts(plan, table, rows, numbers)
+            case Describe() as table, "parts":
+                return part_counts(plan, table, rows, numbers)
             case Curves() as curves, "windows":
-                return event_windows(FollowUp.of_curves(plan, curves, rows), curves)
-            case Curves() as curves, "life" | "split":
-                followed = FollowUp.of_curves(plan, curves, rows)
-                left_out = [len(rows) - len(followed.time)]
-                if plan.has_flags:
-                    return [*merged_life_table(followed, curves, numbers), left_out]
-                return [followed.fates(numbers), *([left_out, *followed.log_rank()] * (ask.step == "life"))]
+                return event_windows(self.curve_rows(curves).followed, curves)
+            case Curves() as curves, "life" if plan.has_flags:
+                own = self.curve_rows(curves)
+                return [*merged_life_table(own.followed, curves, numbers), [own.left_out]]
+            case Curves() as curves, "life":
+                return self.curve_rows(curves).life(numbers)
+            case Curves() as curves, "split":
+                return [self.curve_rows(curves).followed.fates(numbers)]
+            case Curves() as curves, "fates":
+                return self.curve_rows(curves).fates(iter(numbers))
             case Regression() as fit, "life" | "split":
-                return [FollowUp.of_cases(plan, fit, self._cases_of(ask.analysis, fit)).fates(numbers)]
+                return [FollowUp.of_cases(plan, fit, self.cases(ask.analysis, fit)).fates(numbers)]
         raise InvalidValueError(f"the analysis {analysis.name!r} has no step {ask.step!r}; upgrade ledgerfed")
 
     def pull(self, index: int, table: Mapping[str, Any]) -> Floats:
@@ -88,14 +94,29 @@ class SiteAnswers:
         (found,) = self.answer(Ask(index, "pull", (), tuple(table["influence"])))
         return np.array(found)
 
-    def _cases_of(self, index: int, fit: Regression) -> Cases:
+    def described_rows(self, table: Describe) -> Rows:
+        """Return the site's rows in a Table 1."""
+        return grouped(passing(self._rows, table.subset, self._plan)[0], table.by)[0]
+
+    def curve_rows(self, curves: Curves) -> CurveRows:
+        """Return the site's rows in some curves."""
+        return CurveRows.of(self._plan, curves, self._rows)
+
+    def cases(self, index: int, fit: Regression) -> Cases:
+        """Return the site's cases of the regression that is the analysis `index`."""
         if index not in self._cases:
             self._cases[index] = cases_of(self._plan, fit, self._rows)
         return self._cases[index]
 
-    def _model(self, ask: Ask, fit: Regression, numbers: Iterator[int]) -> SiteModel:
+    def _model(self, ask: Ask, fit: Curves | Regression, numbers: Iterator[int]) -> SiteModel:
         """Return the model of an ask, and take the propensity and the life table from its numbers."""
-        cases = self._cases_of(ask.analysis, fit)
+        if isinstance(fit, Curves):
+            if fit.propensity is None:
+                raise InvalidValueError(
+                    f"the analysis {fit.name!r} has no step {ask.step!r}; upgrade ledgerfed"
+                )
+            return SiteModel(fit.propensity, self.curve_rows(fit).treatment)
+        cases = self.cases(ask.analysis, fit)
         if ask.step.startswith(PROPENSITY) and fit.propensity is not None and cases.treatment is not None:
             return SiteModel(fit.propensity, cases.treatment)
         theta = [*islice(numbers, 0 if fit.propensity is None else len(fit.propensity.terms))]

@@ -9,19 +9,22 @@ Rules:
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.data.series.arrays import Floats
-from ledgerfed.protocol.analysis_plan import COX, GAUSSIAN, MILLION, AnalysisPlan, Regression
+from ledgerfed.data.series.arrays import Booleans, Floats
+from ledgerfed.protocol.analysis_plan import COX, GAUSSIAN, MILLION, AnalysisPlan, Curves, Regression
 from ledgerfed.protocol.fit_methods import ATT, LARGEST_PROPENSITY_WEIGHT
 from ledgerfed.tasks.statistics.design import Design, design_of, factor_values, model_of, scaled
 from ledgerfed.tasks.statistics.formula import parse, parse_factor
 from ledgerfed.tasks.statistics.levels import numbers_of
-from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.rows import PATIENT, Rows
 from ledgerfed.tasks.statistics.subsets import in_levels_of, narrowed, passing
+
+_SCATTER, _PRIME = 48_271, 65_537
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -29,7 +32,8 @@ class Cases:
     """The `design` of n cases, with their `weights`, `offset`, `entry` and `strata`, each [n].
 
     The weights times `largest` are the user's. `treatment` are the same rows as cases of the propensity
-    model, and `capped` of them have the largest weight in place of a larger one.
+    model, and `capped` of them have the largest weight in place of a larger one. Some may have
+    a `competing` event, and several one `patient`.
     """
 
     design: Design
@@ -40,6 +44,8 @@ class Cases:
     largest: float = 1.0
     treatment: Cases | None = None
     capped: int = 0
+    competing: Booleans | None = None
+    patient: NDArray[np.intp] | None = None
 
     @classmethod
     def plain(cls, design: Design) -> Cases:
@@ -53,28 +59,42 @@ class Cases:
     def weighted(self, theta: Floats, estimand: str) -> Cases:
         """Return the cases with the weights of the propensity model at these coefficients."""
         assert self.treatment is not None
-        is_treated, log_odds = self.treatment.design.y > 0, self.treatment.design.z @ theta
-        against = np.exp(np.minimum(np.where(is_treated, -log_odds, log_odds), 100))
-        weights = np.where(is_treated, 1, against) if estimand == ATT else 1 + against
-        shares = weights / LARGEST_PROPENSITY_WEIGHT
-        capped = int((shares > 1).sum())
-        return replace(self, weights=np.minimum(shares, 1), largest=LARGEST_PROPENSITY_WEIGHT, capped=capped)
+        weights, capped = propensity_weights(self.treatment, theta, estimand)
+        return replace(self, weights=weights, largest=LARGEST_PROPENSITY_WEIGHT, capped=capped)
+
+    def one_of_each_patient(self) -> NDArray[np.intp]:
+        """Return a row of each patient, from all visits alike; a cell has at least so many patients."""
+        if self.patient is None:
+            return np.arange(len(self))
+        rows = np.bincount(self.patient)
+        ordered = np.lexsort((self.design.response, *self.design.z.T, self.patient))
+        return ordered[rows.cumsum() - rows + np.arange(len(rows)) * _SCATTER % _PRIME % rows]
 
 
-def columns_of(fit: Regression) -> tuple[str, ...]:
-    """Return the columns that a case has."""
-    others = (
-        fit.event,
-        fit.methods.entry,
-        None if fit.weights is None else fit.weights.name,
-        None if fit.offset is None else parse_factor(fit.offset.name).column,
-        *fit.methods.strata,
-        *(() if fit.propensity is None else columns_of(fit.propensity)),
-    )
-    return tuple(dict.fromkeys((*parse(fit.formula).columns, *filter(None, others))))
+def propensity_weights(treatment: Cases, theta: Floats, estimand: str) -> tuple[Floats, int]:
+    """Return the weights at these coefficients as shares of the largest, and how many would be larger."""
+    is_treated, log_odds = treatment.design.y > 0, treatment.design.z @ theta
+    against = np.exp(np.minimum(np.where(is_treated, -log_odds, log_odds), 100))
+    shares = (
+        np.where(is_treated, 1, against) if estimand == ATT else 1 + against
+    ) / LARGEST_PROPENSITY_WEIGHT
+    return np.minimum(shares, 1), int((shares > 1).sum())
 
 
-def complete_rows(plan: AnalysisPlan, fit: Regression, rows: Rows) -> tuple[Rows, int]:
+def columns_of(analysis: Curves | Regression) -> tuple[str, ...]:
+    """Return the columns that a complete row has."""
+    own: tuple[str | None, ...]
+    if isinstance(analysis, Curves):
+        own = analysis.time, analysis.event, analysis.by, analysis.competing
+    else:
+        methods, offset = analysis.methods, analysis.offset and parse_factor(analysis.offset.name).column
+        own = *parse(analysis.formula).columns, analysis.event, methods.entry, methods.competing, offset
+        own += methods.strata
+    of_weights = () if analysis.propensity is None else columns_of(analysis.propensity)
+    return tuple(dict.fromkeys(filter(None, (*own, analysis.weights and analysis.weights.name, *of_weights))))
+
+
+def complete_rows(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> tuple[Rows, int]:
     """Return the rows that are cases, and how many others have passed the filters."""
     codebook = plan.codebook
     passed, _ = passing(rows, fit.subset, plan)
@@ -85,24 +105,32 @@ def complete_rows(plan: AnalysisPlan, fit: Regression, rows: Rows) -> tuple[Rows
 
     if fit.weights is not None:
         kept = kept[numbers(fit.weights.name) > 0]
-    if fit.methods.entry is not None:
+    if isinstance(fit, Regression) and fit.methods.entry is not None:
         kept = kept[numbers(fit.methods.entry) < numbers(parse(fit.formula).outcome.column)]
     return kept, len(passed) - len(kept)
 
 
+def plain_cases(
+    plan: AnalysisPlan, fit: Regression, subset: Sequence[str], kept: Rows, left_out: int
+) -> Cases:
+    """Return the rows that `complete_rows` has kept as the cases of a formula, without any method."""
+    codebook, narrower = plan.codebook, narrowed(plan.codebook, subset, plan.rules)
+    described = plan.describe if plan.has_flags else None
+    model = model_of(fit.formula, fit.family, fit.event, codebook=narrower, described=described)
+    design = design_of(model, in_levels_of(kept, codebook, narrower), narrower)
+    is_own = fit.family != COX and not fit.has_intercept
+    patient = np.unique(kept.values[PATIENT], return_inverse=True)[1] if PATIENT in kept.values else None
+    return replace(Cases.plain(replace(design, z=design.z[:, is_own:], left_out=left_out)), patient=patient)
+
+
 def cases_of(plan: AnalysisPlan, fit: Regression, rows: Rows) -> Cases:
     """Return a regression's cases among a site's rows."""
-    codebook, narrower = plan.codebook, narrowed(plan.codebook, fit.subset, plan.rules)
-    kept, left_out = complete_rows(plan, fit, rows)
-
-    def plain(of: Regression) -> Cases:
-        described = plan.describe if plan.has_flags else None
-        model = model_of(of.formula, of.family, of.event, codebook=narrower, described=described)
-        design = design_of(model, in_levels_of(kept, codebook, narrower), narrower)
-        is_own = of.family != COX and not of.has_intercept
-        return Cases.plain(replace(design, z=design.z[:, is_own:], left_out=left_out))
-
-    cases = replace(plain(fit), treatment=None if fit.propensity is None else plain(fit.propensity))
+    codebook, (kept, left_out) = plan.codebook, complete_rows(plan, fit, rows)
+    cases = plain_cases(plan, fit, fit.subset, kept, left_out)
+    if fit.propensity is not None:
+        cases = replace(cases, treatment=plain_cases(plan, fit.propensity, fit.subset, kept, left_out))
+    if fit.methods.competing is not None:
+        cases = replace(cases, competing=(kept.values[fit.methods.competing] == 1) & (cases.design.y == 0))
     if fit.offset is not None:
         offset = factor_values(parse_factor(fit.offset.name), kept.values, codebook)
         if fit.family == GAUSSIAN:

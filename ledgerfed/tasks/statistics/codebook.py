@@ -72,7 +72,7 @@ _BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_
 _BY_KEY: Final = {
     **dict.fromkeys(("time", "entry", *WEIGHTS), Use.FROM_ZERO),
     **dict.fromkeys(("by", "strata", "categorical"), Use.CATEGORY),
-    "event": Use.EVENT,
+    **dict.fromkeys(("event", "competing"), Use.EVENT),
     "exposure": Use.POSITIVE,
 }
 _LISTS: Final = ("strata", "categorical")

@@ -7,6 +7,7 @@ For a flag, a site gives the plain count; `training.flags` hides it.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import groupby
 from math import fsum
 
 import numpy as np
@@ -14,6 +15,8 @@ from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.statistics.cells import windows
 from ledgerfed.consensus.totals.statistics.exact_quartiles import GRIDS
+from ledgerfed.consensus.totals.statistics.figures import pieces
+from ledgerfed.consensus.totals.statistics.quartile_search import Cell
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, MILLION, AnalysisPlan, Describe, Variable
 from ledgerfed.tasks.statistics.levels import numbers_of
@@ -40,7 +43,8 @@ def table_one(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence
     """Return the rows of each group and of none, and the counts and moments of each column that is shown.
 
     `numbers` has, for each column, how many cells it is merged into, and then the cell of each level or bin.
-    Without flags, the last quantity has each numeric column's rows off each of the `GRIDS`.
+    Under rules 8, the last quantity has each numeric column's rows off each of the `GRIDS`. From rules 9 on,
+    it says whether the site has a value of each column, and any row; and how many patients.
     """
     known, group = grouped(rows, table.by)
     groups, asked, off_grids = plan.groups(table.by), iter(numbers), list[float]()
@@ -55,10 +59,17 @@ def table_one(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence
             values = numbers_of(known.values[variable.name], variable)
             above = np.nan_to_num(values - (variable.low or 0) / MILLION) / variable.unit
             sums += [[fsum(power[group == one]) for one in range(groups)] for power in (above, above**2)]
-            off_grids += [
-                int((np.abs(values - np.rint(values * (MILLION / step)) * step / MILLION) > 0).sum())
-                for step in GRIDS
-            ]
+            off_grids += (
+                []
+                if plan.rules is not None
+                else [
+                    int((np.abs(values - np.rint(values * (MILLION / step)) * step / MILLION) > 0).sum())
+                    for step in GRIDS
+                ]
+            )
+    if plan.rules is not None:
+        has_values = (int(not np.isnan(known.values[name]).all()) for name in table.columns)
+        return [*sums, [*has_values, int(len(known) > 0), known.patients]]
     return sums if plan.has_flags or not off_grids else [*sums, off_grids]
 
 
@@ -69,6 +80,24 @@ def value_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Seque
     for place, value in zip(numbers[::2], numbers[1::2], strict=True):
         has_it = numbers_of(rows.values[variables[place].name], variables[place]) == value / MILLION
         found += np.bincount(group[has_it], minlength=plan.groups(table.by)).tolist()
+    return [found]
+
+
+def part_counts(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence[int]) -> Sums:
+    """Return the rows in each part of some cells, of which `numbers` has the fields."""
+    rows, group = grouped(rows, table.by)
+    variables, found = plan.described(table), list[float]()
+    cells = (Cell(*fields) for fields in pieces(numbers, len(Cell._fields)))
+    for (place, asked), own in groupby(cells, lambda cell: cell[:2]):
+        values = numbers_of(rows.values[variables[place].name], variables[place])
+        values = np.sort(values[~np.isnan(values) & ((group == asked) | (asked == plan.groups(table.by)))])
+        edges = variables[place].edges
+        for cell in own:
+            cuts = [
+                -np.inf if cut == edges[0] else np.inf if cut > edges[-1] else cut / MILLION
+                for cut in cell.cuts
+            ]
+            found += np.diff(np.searchsorted(values, cuts)).tolist()
     return [found]
 
 

@@ -1,6 +1,7 @@
 """A site's part in the cross counts of a model (`consensus.totals.statistics.cross_counts`).
 
-Rows count without their weights. An interaction is the product of its factors, each as 0 or 1.
+Rows count without their weights, and only one of each patient. An interaction is the product of its factors,
+each as 0 or 1.
 
 Internal: it may change in any release.
 """
@@ -32,7 +33,8 @@ def value_sums(model: SiteModel) -> Sums:
 
 def cross_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> Sums:
     """Return the rows and events in each pair of terms; `numbers` are each column's cut, and the terms."""
-    columns, factors = _columns(model), model.cases.design.factors
+    counted, factors = model.cases.one_of_each_patient(), model.cases.design.factors
+    columns = [column[counted] for column in _columns(model)]
     cuts, terms = np.split(numbers, [len(columns)])
     *above, is_event = (column > cut for column, cut in zip(columns, cuts, strict=True))
     binary = np.ones((len(is_event), len(terms) + 1), order="F")

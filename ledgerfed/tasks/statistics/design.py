@@ -13,13 +13,14 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.audit.results.study_splines import piece_of
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, POISSON, Describe, Term
 from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, parse
 from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
 from ledgerfed.tasks.statistics.levels import no_and_yes, numbers_of
-from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.rows import PATIENT, Rows
 from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns, indicator, numeric_term
 from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_binary
 
@@ -53,7 +54,7 @@ class Model:
 class Design:
     """A site's n complete rows: the scaled matrix `z` [n, d], the response `y` [n], and the `outcome` [n].
 
-    The outcome is in the user's units. `guarded` counts the rows of each guard, and of the cross table.
+    The outcome is in the user's units. `guarded` counts the patients of each guard, and of the cross table.
     `response` is scaled like a term, and has no offset. Each slope is the product of the slopes `factors`.
     """
 
@@ -146,7 +147,11 @@ def _named(column: DesignColumn, name: str) -> DesignColumn:
 
 def factor_values(factor: Factor, values: Mapping[str, Floats], codebook: Codebook) -> Floats:
     """Return a numeric factor in each row."""
-    return _TRANSFORMS[factor.transform](numbers_of(values[factor.column], codebook[factor.column]))
+    numbers = numbers_of(values[factor.column], codebook[factor.column])
+    if factor.knots:
+        piece: Floats = piece_of(numbers, [*map(float, factor.knots)], factor.piece)
+        return piece
+    return _TRANSFORMS[factor.transform](numbers)
 
 
 def scaled(values: Floats, term: Term) -> Floats:
@@ -176,7 +181,7 @@ class _Complete:
             chosen &= self.column(guard.above) > (guard.above.term.low + _slack(guard.above)) / MILLION
         if guard.below is not None:
             chosen &= self.column(guard.below) < (guard.below.term.high - _slack(guard.below)) / MILLION
-        return int(chosen.sum())
+        return len(np.unique(self.values[PATIENT][chosen])) if PATIENT in self.values else int(chosen.sum())
 
     def _having(self, levels: Sequence[tuple[str, int]]) -> Booleans:
         chosen = np.ones(len(next(iter(self.values.values()))), np.bool_)

@@ -29,6 +29,9 @@ def written_analysis(analysis: Analysis) -> dict[str, Any]:
     elif isinstance(analysis, Curves):
         times = [*map(_number, analysis.times)]
         keys = {"time": analysis.time, "event": analysis.event, "by": analysis.by, "times": times}
+        keys |= {"competing": analysis.competing, "weights_col": analysis.weights and analysis.weights.name}
+        keys |= {"propensity": analysis.propensity and analysis.propensity.formula}
+        keys |= {"estimand": analysis.estimand} if "estimand" in analysis.chosen() else {}
     else:
         keys = _of_fit(analysis)
     keys["subset"] = [*analysis.subset]
@@ -40,7 +43,9 @@ def written_analysis(analysis: Analysis) -> dict[str, Any]:
 def _of_fit(fit: Regression) -> dict[str, Any]:
     methods, is_cox = fit.methods, fit.family == COX
     weights = "weights_col" if is_cox else "freq_weights" if methods.frequencies else "var_weights"
-    chosen = methods.chosen() | ({"cov_type"} if fit.propensity else set())
+    chosen = methods.chosen() | (
+        {"cov_type"} if fit.propensity or methods.competing or methods.by_patient else set()
+    )
     return {
         "formula": fit.formula,
         **({"event": fit.event} if is_cox else {"family": fit.family}),
@@ -49,6 +54,7 @@ def _of_fit(fit: Regression) -> dict[str, Any]:
         weights: fit.weights and fit.weights.name,
         "strata": [*methods.strata],
         "entry": methods.entry,
+        "competing": methods.competing,
         "heterogeneity": [fit.terms[term].name for term in methods.heterogeneity],
         "propensity": fit.propensity and fit.propensity.formula,
     }

@@ -37,9 +37,10 @@ def _first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     matrix = (_matrix if starts_at_zero(fit) else _products)(model, numbers, asked[:3])
     idle = len(cases) * (fit.methods.site_effects == FIXED and is_idle(fit.family, design.y))
     estimating = [int(len(cases) > 1 and term in model.estimates) for term in fit.methods.heterogeneity]
+    patients = [len(cases.one_of_each_patient())] if fit.methods.by_patient else []
     sums: Sums = [
         *matrix,
-        [*design.guarded, len(cases), design.left_out],
+        [*design.guarded, *patients, len(cases), design.left_out],
         [int(len(cases) > 0), idle, cases.capped, *estimating],
         [cases.weights.sum(), float(cases.weights @ _outcome(model))],
         *([] if cases.treatment is None else [_balance(cases.treatment, cases.weights)]),

@@ -13,9 +13,7 @@ from ledgerfed.consensus.totals.statistics.curves import FATES
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves, Regression
 from ledgerfed.tasks.statistics.cases import Cases
-from ledgerfed.tasks.statistics.counts import Sums, counted, grouped, in_windows, triangle
-from ledgerfed.tasks.statistics.levels import numbers_of
-from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.counts import Sums, counted, in_windows, triangle
 
 _Indices = NDArray[np.intp]
 
@@ -29,13 +27,6 @@ class FollowUp:
     group: _Indices
     groups: int
     entry: Floats | None = None
-
-    @classmethod
-    def of_curves(cls, plan: AnalysisPlan, curves: Curves, rows: Rows) -> FollowUp:
-        """Return the rows that are complete for the curves."""
-        rows = Rows(rows.complete([curves.time, curves.event, *filter(None, [curves.by])]))
-        time = numbers_of(rows.values[curves.time], plan.variable(curves.time))
-        return cls(time, rows.values[curves.event] == 1, grouped(rows, curves.by)[1], plan.groups(curves.by))
 
     @classmethod
     def of_cases(cls, plan: AnalysisPlan, fit: Regression, cases: Cases) -> FollowUp:

@@ -2,16 +2,18 @@
 
     formula = factor "~" ("1" | ["1" "+"] product {"+" product})
     product = term {"*" term}
-    term    = factor {":" factor}
-    factor  = name | "C(" name ["," "Treatment(" ["reference="] level ")"] ")"
-            | ["np."] ("log" | "log1p" | "sqrt") "(" name ")" | "I(" name "**" ("2" | "3") ")"
-    name    = identifier | "Q(" quoted text ")"
+    term    = (factor | spline) {":" (factor | spline)}
+    spline  = "rcs(" name "," ("[" knots "]" | "c(" knots ")") ")"
+    factor  = name | ["as."] "factor(" name ")" | "C(" name ["," "Treatment(" ["reference="] level ")"] ")"
+            | ["np."] ("log" | "log1p" | "sqrt") "(" name ")" | "I(" name ("**" | "^") ("2" | "3") ")"
+    name    = identifier, which may have dots | "Q(" quoted text ")"
     level   = quoted text | number | "True" | "False"
 
 Rules:
 - `a*b` is `a + b + a:b`, and a term counts once, whatever the order of its factors;
 - an interaction needs all its lower terms, so that treatment coding is right for every category;
-- a factor is spelled as statsmodels spells it, such as `I(age ** 2)`.
+- a factor is spelled as statsmodels spells it, such as `I(age ** 2)`;
+- a spline with k knots stands for its column and k - 2 pieces, `rcs(age)[1]` and so on.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from decimal import Decimal
 from keyword import iskeyword
 from typing import Final, NamedTuple, NoReturn
 
@@ -28,6 +31,8 @@ from ledgerfed.protocol.analysis_plan import MAX_TERMS
 
 LONGEST: Final = 1_000
 CATEGORY: Final = "C"
+SPLINE: Final = "rcs"
+FEWEST_KNOTS, MOST_KNOTS = 3, 7
 _FUNCTIONS: Final = ("log", "log1p", "sqrt")
 _POWERS: Final = {"2": "square", "3": "cube"}
 _TOKEN: Final = re.compile(
@@ -38,13 +43,17 @@ _TOKEN: Final = re.compile(
 )
 _SHOWN: Final = 80
 _GRAMMAR: Final = (
-    "a formula has names, +, :, *, C(x), np.log(x), np.log1p(x), np.sqrt(x), I(x**2) and I(x**3), as in "
-    '"dead ~ age + C(arm)"'
+    "a formula has names, +, :, *, C(x), np.log(x), np.log1p(x), np.sqrt(x), I(x**2), I(x**3) and "
+    'rcs(x, [KNOTS]), as in "dead ~ age + C(arm)"'
 )
 _QUOTE: Final = 'write a name with spaces or signs as Q("the name")'
 _DERIVE: Final = 'derive anything else under [columns], as in late = "days > 30"'
 _INTERCEPT: Final = "leave it out: a GLM always has an intercept, and a Cox model none"
 _REFERENCE: Final = 'choose the reference as in C(arm, Treatment("b")), or put it first among the levels'
+_KNOTS: Final = (
+    f"rcs takes a column and {FEWEST_KNOTS} to {MOST_KNOTS} ascending knots, as in "
+    "rcs(age, [35, 49, 61, 77]); usual ones are the 5th, 35th, 65th and 95th percentiles that you expect"
+)
 _REMEDIES: Final = {
     **dict.fromkeys(("0", "1", "-1"), _INTERCEPT),
     "-": f"list the terms that you want, as none can be taken away, nor the intercept; {_QUOTE}",
@@ -60,12 +69,15 @@ class Factor:
     """A `column` under a `transform`: "" for none, `CATEGORY`, "log", "log1p", "sqrt", "square" or "cube".
 
     `reference` is the level that the formula chooses. Factors that differ only in their `name` are equal.
+    Under `SPLINE` it is a `piece`, from 1, of the spline with these `knots`.
     """
 
     name: str = field(compare=False)
     column: str
     transform: str = ""
     reference: str | None = None
+    knots: tuple[str, ...] = ()
+    piece: int = 0
 
 
 Interaction = tuple[Factor, ...]
@@ -113,7 +125,7 @@ def without_category(text: str, column: str) -> str | None:
     formula = parse(text)
     others = [term for term in formula.terms if all(factor.column != column for factor in term)]
     own = [[factor.transform for factor in term] for term in formula.terms if term not in others]
-    if own != [[CATEGORY]] or not others:
+    if own != [[CATEGORY]] or not others or any(factor.knots for factor in formula.factors):
         return None
     return f"{formula.outcome.name} ~ {' + '.join(':'.join(one.name for one in term) for term in others)}"
 
@@ -155,21 +167,50 @@ class _Parser:
         return factor
 
     def _product(self) -> list[Interaction]:
-        terms = [self._term()]
+        terms = self._term()
         while self._skip("*"):
-            other = self._term()
-            terms = self._distinct([*terms, other, *(tuple(dict.fromkeys(term + other)) for term in terms)])
+            others = self._term()
+            terms = self._distinct([*terms, *others, *_crossed(terms, others)])
         return terms
 
-    def _term(self) -> Interaction:
-        factors = [self._factor()]
+    def _term(self) -> list[Interaction]:
+        terms = self._factors()
         while self._skip(":"):
-            factors.append(self._factor())
-        return tuple(dict.fromkeys(factors))
+            terms = self._distinct(_crossed(terms, self._factors()))
+        return terms
+
+    def _factors(self) -> list[Interaction]:
+        if not self._opens(SPLINE):
+            return [(self._factor(),)]
+        name, column = self._name()
+        self._expect(",", _KNOTS)
+        end, knots = ")" if self._opens("c") else "]", list[str]()
+        if end == "]":
+            self._expect("[", _KNOTS)
+        while not knots or self._skip(","):
+            is_next = self._next.kind == "number" and (
+                not knots or Decimal(knots[-1]) < Decimal(self._next.text)
+            )
+            if not is_next or len(knots) == MOST_KNOTS:
+                self._unexpected(_KNOTS)
+            knots.append(self._take())
+        if len(knots) < FEWEST_KNOTS:
+            self._unexpected(_KNOTS)
+        self._expect(end, _KNOTS)
+        self._expect(")", _KNOTS)
+        pieces = (
+            Factor(f"{SPLINE}({name})[{piece}]", column, SPLINE, knots=tuple(knots), piece=piece)
+            for piece in range(1, len(knots) - 1)
+        )
+        return [(Factor(name, column),), *zip(pieces, strict=True)]
 
     def _factor(self) -> Factor:
         if self._opens(CATEGORY):
             return self._category()
+        if self._opens("factor") or self._opens("as.factor"):
+            name, column = self._name()
+            self._expect(")", f"factor takes one column; {_REFERENCE}")
+            return Factor(f"factor({name})", column, CATEGORY)
         if self._opens("I"):
             return self._power()
         function = self._next.text
@@ -200,7 +241,8 @@ class _Parser:
     def _power(self) -> Factor:
         remedy = f"I takes only x**2 and x**3; {_DERIVE}"
         name, column = self._name()
-        self._expect("**", remedy)
+        if not self._skip("^"):
+            self._expect("**", remedy)
         if self._next.text not in _POWERS:
             self._unexpected(remedy)
         power = self._take()
@@ -215,7 +257,7 @@ class _Parser:
             return f"Q({spelled})", column
         if self._next.kind != "word" or self._tokens[self._at + 1].text == "(":
             self._unexpected(_QUOTE if self._next.kind == "text" else _GRAMMAR, _REMEDIES)
-        if not self._next.text.isidentifier():
+        if not _is_name(self._next.text):
             self._unexpected(_QUOTE)
         name = self._take()
         return name, name
@@ -258,6 +300,15 @@ class _Parser:
         kind, text, start = self._next
         found = f"cannot have {without_middle(text, _SHOWN)!r} at character {start + 1}"
         _refuse(self._text, "ends too early" if kind == "end" else found, (by_token or {}).get(text, remedy))
+
+
+def _is_name(text: str) -> bool:
+    """Return whether a word is an identifier, with dots after its first letter as R allows them."""
+    return text[0] != "." and text.replace(".", "_").isidentifier()
+
+
+def _crossed(terms: list[Interaction], others: list[Interaction]) -> Iterable[Interaction]:
+    return (tuple(dict.fromkeys(term + other)) for other in others for term in terms)
 
 
 def _require_lower_terms(text: str, terms: tuple[Interaction, ...]) -> None:

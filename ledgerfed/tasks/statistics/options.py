@@ -25,6 +25,11 @@ class Controls:
     id_col: str | None = setting(
         None, "The column of patients' ids, whose rows are joined; empty keeps all rows.", metavar="COLUMN"
     )
+    cluster_col: str | None = setting(
+        None,
+        "The column of patients' ids, if their rows stay apart; errors are clustered by it.",
+        metavar="COLUMN",
+    )
     visit_col: str | None = setting(None, "The column that tells a patient's rows apart.", metavar="COLUMN")
     visit: str | None = setting(
         None, "The visit, or REDCap's event, whose value counts where a patient has several.", metavar="NAME"

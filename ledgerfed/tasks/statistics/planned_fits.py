@@ -20,18 +20,52 @@ from ledgerfed.protocol.analysis_plan import (
     Regression,
     Term,
 )
-from ledgerfed.protocol.fit_methods import BY_MEMBER, CHOICES, FIXED, HC0, KM, NONROBUST, Methods
+from ledgerfed.protocol.fit_methods import (
+    BY_MEMBER,
+    CHOICES,
+    FIXED,
+    HC0,
+    KM,
+    NONROBUST,
+    Category,
+    Methods,
+    Spline,
+)
 from ledgerfed.tasks.statistics.design import Model, model_of
-from ledgerfed.tasks.statistics.formula import CATEGORY, parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.formula import CATEGORY, SPLINE, parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.guards import Guard
 from ledgerfed.tasks.statistics.subsets import narrowed
-from ledgerfed.tasks.statistics.terms import numeric_term
-from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_levels, texts_of
+from ledgerfed.tasks.statistics.terms import is_category, numeric_term, reference_level
+from ledgerfed.tasks.statistics.variables import (
+    Codebook,
+    find,
+    range_from_zero,
+    require_binary,
+    require_levels,
+    texts_of,
+)
 
 _SHARED: Final = ("offset", "cov_type", "site_effects", "heterogeneity", "propensity", "estimand")
 GLM_KEYS: Final = ("formula", "family", "exposure", "freq_weights", "var_weights", *_SHARED)
-COX_KEYS: Final = ("formula", "event", "strata", "entry", "weights_col", "baseline", "ph_test", *_SHARED)
+COX_KEYS: Final = (
+    "formula",
+    "event",
+    "strata",
+    "entry",
+    "weights_col",
+    "baseline",
+    "ph_test",
+    "competing",
+    *_SHARED,
+)
 WEIGHTS: Final = ("freq_weights", "var_weights", "weights_col")
-_EXAMPLES: Final = {"by": "arm", "time": "days", "event": "dead", "formula": "y ~ age + C(arm)"}
+_EXAMPLES: Final = {
+    "competing": "died",
+    "by": "arm",
+    "time": "days",
+    "event": "dead",
+    "formula": "y ~ age + C(arm)",
+}
 _LARGEST_OFFSET: Final = 1_000 * MILLION
 Entry = Mapping[str, Any]
 
@@ -44,6 +78,7 @@ def regression_of(
     described: Sequence[Describe] | None,
     *,
     rules: int | None,
+    by_patient: bool = False,
 ) -> Regression:
     """Return a regression on the rows that pass the filters; InvalidValueError: the entry has a mistake."""
     is_cox, narrower = entry["kind"] == COX, narrowed(codebook, subset, rules)
@@ -52,7 +87,7 @@ def regression_of(
         raise InvalidValueError(f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}')
     formula = text_of(entry, "formula")
     model = model_of(formula, family, event, codebook=narrower, described=described)
-    methods, offset = _methods(entry, codebook), _offset(entry, family, narrower)
+    methods, offset = _methods(entry, codebook, by_patient=by_patient), _offset(entry, family, narrower)
     columns = model.columns[methods.site_effects == FIXED :]
     outcome = model.outcome.term
     if offset is not None and family == GAUSSIAN:
@@ -62,11 +97,12 @@ def regression_of(
         _plain(name, formula, event, model),
         outcome=outcome,
         terms=tuple(column.term for column in columns),
+        **_structure(formula, replace(model, columns=columns), narrower, rules),
         subset=subset,
         methods=replace(methods, heterogeneity=compared),
         offset=offset,
-        weights=_weights(entry, codebook),
-        propensity=_propensity(text_of(entry, "propensity"), narrower) if "propensity" in entry else None,
+        weights=weights_of(entry, codebook),
+        propensity=propensity_of(entry, narrower, rules),
         edges=tuple(sorted({0, *time_edges(outcome.high), outcome.high})) * methods.needs_life_table,
     )
 
@@ -107,8 +143,54 @@ def _plain(name: str, formula: str, event: str | None, model: Model) -> Regressi
     )
 
 
-def _methods(entry: Entry, codebook: Codebook) -> Methods:
-    chosen: dict[str, Any] = {"cov_type": HC0 if "propensity" in entry else NONROBUST}
+def _structure(text: str, model: Model, codebook: Codebook, rules: int | None) -> dict[str, Any]:
+    """Return the `categories` and `splines` of a formula, which a plan names from rules 9 on."""
+    formula, columns = parse(text), model.columns
+    categories, splines = list[Category](), list[Spline]()
+    for factor in formula.factors:
+        name, levels = factor.column, codebook[factor.column].levels
+        if rules is not None and is_category(factor, codebook):
+            reference = reference_level(factor, levels)
+            order = [reference, *(level for level in range(len(levels)) if level != reference)]
+            guards = (model.guards.index(Guard("", frozenset({(name, level)}))) for level in order)
+            terms = (
+                tuple(at for at, one in enumerate(columns) if (name, level) in one.levels)
+                for level in order[1:]
+            )
+            categories.append(Category(name, tuple(levels[at] for at in order), tuple(guards), tuple(terms)))
+        if factor.piece == 1:
+            own = {one for one in formula.factors if one.column == name and one.transform in ("", SPLINE)}
+            used = {at: one for at, one in enumerate(columns) if own & {*one.numbers}}
+            alone = tuple(at for at, one in used.items() if len((*one.numbers, *one.levels)) == 1)
+            splines.append(Spline(name, factor.knots, alone, interacts=len(alone) < len(used)))
+    return {"categories": tuple(categories), "splines": tuple(splines)}
+
+
+def competing_of(entry: Entry, codebook: Codebook) -> str | None:
+    """Return the column of the competing event, if there is one; InvalidValueError: it cannot be that."""
+    if "competing" not in entry:
+        return None
+    name = text_of(entry, "competing")
+    if name == entry.get("event"):
+        raise InvalidValueError(
+            f"{name!r} is both the event and the competing one; derive a column for each under [columns], as "
+            'in relapse = "status == 1" and died = "status == 2"'
+        )
+    require_binary(find(codebook, name), "a competing event")
+    return name
+
+
+def require_estimand_used(entry: Entry) -> None:
+    """Raise InvalidValueError if an estimand is chosen without a propensity."""
+    if "estimand" in entry and "propensity" not in entry:
+        raise InvalidValueError(
+            'estimand chooses the weights of a model; add one as propensity = "treated ~ age"'
+        )
+
+
+def _methods(entry: Entry, codebook: Codebook, *, by_patient: bool) -> Methods:
+    is_robust = by_patient or "propensity" in entry or "competing" in entry
+    chosen: dict[str, Any] = {"cov_type": HC0 if is_robust else NONROBUST}
     chosen |= {key: entry[key] for key in CHOICES if key in entry}
     if isinstance(chosen.get("ph_test"), bool):
         chosen["ph_test"] = KM if chosen["ph_test"] else None
@@ -118,16 +200,18 @@ def _methods(entry: Entry, codebook: Codebook) -> Methods:
             f"a Cox model has no intercept, so site_effects = {effects!r:.80} has no use; by default each "
             'member has its own baseline, and with baseline = "common", cov_type = "cluster" allows for sites'
         )
-    if "estimand" in entry and "propensity" not in entry:
-        raise InvalidValueError(
-            'estimand chooses the weights of a model; add one as propensity = "treated ~ age"'
-        )
+    require_estimand_used(entry)
     strata = texts_of(entry["strata"], "strata", '["sex"]') if "strata" in entry else ()
     for column in strata:
         require_levels(find(codebook, column), "strata")
     start = text_of(entry, "entry") if "entry" in entry else None
     if start is not None:
         range_from_zero(find(codebook, start), "an entry")
+    if by_patient and "freq_weights" in entry:
+        raise InvalidValueError(
+            "with a cluster_col, a row is of one patient; use var_weights, or leave it out"
+        )
+    chosen |= {"competing": competing_of(entry, codebook), "by_patient": by_patient}
     return Methods(**chosen, strata=strata, entry=start, frequencies="freq_weights" in entry)
 
 
@@ -152,7 +236,8 @@ def _offset(entry: Entry, family: str, codebook: Codebook) -> Term | None:
     return term
 
 
-def _weights(entry: Entry, codebook: Codebook) -> Term | None:
+def weights_of(entry: Entry, codebook: Codebook) -> Term | None:
+    """Return the column of weights, if there is one; InvalidValueError: there are two kinds of weights."""
     named = [key for key in (*WEIGHTS, "propensity") if key in entry]
     if len(named) > 1:
         raise InvalidValueError(f"{named[0]} and {named[1]} both weight the rows; keep one")
@@ -162,10 +247,13 @@ def _weights(entry: Entry, codebook: Codebook) -> Term | None:
     return None
 
 
-def _propensity(formula: str, codebook: Codebook) -> Regression:
-    fit = _plain(
-        "propensity", formula, None, model_of(formula, BINOMIAL, None, codebook=codebook, described=None)
-    )
+def propensity_of(entry: Entry, codebook: Codebook, rules: int | None) -> Regression | None:
+    """Return the propensity model, if there is one."""
+    if "propensity" not in entry:
+        return None
+    formula = text_of(entry, "propensity")
+    model = model_of(formula, BINOMIAL, None, codebook=codebook, described=None)
+    fit = replace(_plain("propensity", formula, None, model), **_structure(formula, model, codebook, rules))
     levels = codebook[parse(formula).outcome.column].levels
     return replace(
         fit, outcome=replace(fit.outcome, name=f"{fit.outcome.name} = {levels[1] if levels else 1}")

@@ -27,6 +27,7 @@ from ledgerfed.protocol.analysis_plan import (
     Describe,
     Regression,
 )
+from ledgerfed.protocol.fit_methods import ATE
 from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.cases import columns_of
 from ledgerfed.tasks.statistics.derived_columns import codebook_of, with_sources
@@ -37,12 +38,17 @@ from ledgerfed.tasks.statistics.planned_fits import (
     COX_KEYS,
     GLM_KEYS,
     Entry,
+    competing_of,
     default_edges,
+    propensity_of,
     regression_of,
+    require_estimand_used,
     text_of,
     time_edges,
+    weights_of,
 )
 from ledgerfed.tasks.statistics.precedence import unambiguous
+from ledgerfed.tasks.statistics.subsets import narrowed
 from ledgerfed.tasks.statistics.variables import (
     Codebook,
     find,
@@ -57,9 +63,12 @@ from ledgerfed.tasks.statistics.variables import (
     written,
 )
 
+_INCIDENCE: Final = "cumulative_incidence"
+_OF_CURVES: Final = ("time", "event", "by", "times", "weights_col", "propensity", "estimand")
 _KEYS: Final = {
     "describe": ("columns", "by", "categorical"),
-    "kaplan_meier": ("time", "event", "by", "times"),
+    "kaplan_meier": _OF_CURVES,
+    _INCIDENCE: (*_OF_CURVES, "competing"),
     "glm": GLM_KEYS,
     COX: COX_KEYS,
 }
@@ -85,10 +94,14 @@ def make_plan(
     """
     controls, codebook, entries = Controls(**chosen), codebook_of(columns, rules), _named(analyses)
     has_flags, found = chosen.get("round_to", ROUND_TO) is None, list[Analysis]()
+    by_patient = controls.cluster_col is not None
     for name, entry in sorted(entries.items(), key=lambda item: item[1]["kind"] != "describe"):
         described = [one for one in found if isinstance(one, Describe)] if has_flags else None
         with _about(name):  # tables come first, as with flags the guards of a regression depend on them
-            found.append(_analysis(name, entry, controls.subset, codebook, described, rules=rules))
+            made = _analysis(
+                name, entry, controls.subset, codebook, described, rules=rules, by_patient=by_patient
+            )
+            found.append(made)
     used = with_sources(
         (name for analysis in found for name in _columns_of(analysis)),
         {name: variable.expression for name, variable in codebook.items()},
@@ -103,6 +116,7 @@ def make_plan(
         round_to=None if has_flags else _whole("round_to", controls.round_to, MAX_MIN_CELL, least=1),
         min_sites=_whole("min_sites", controls.min_sites, MAX_MIN_CELL, least=2),
         id_col=controls.id_col,
+        cluster_col=controls.cluster_col,
         visit_col=controls.visit_col,
         visit=None if controls.visit is None else label(controls.visit),
         rules=None if has_flags else rules,
@@ -142,7 +156,8 @@ def _require_same(plan: AnalysisPlan, analysis: Analysis, codebook: Codebook) ->
             raise InvalidValueError(f"its bins do not end with the range, at {written(high)}; {_AGAIN}")
     entry = written_analysis(analysis)
     described = plan.describe if plan.has_flags else None
-    again = _analysis(analysis.name, entry, (), codebook, described, rules=plan.rules)
+    by_patient = plan.cluster_col is not None
+    again = _analysis(analysis.name, entry, (), codebook, described, rules=plan.rules, by_patient=by_patient)
     if isinstance(analysis, Regression) and again != analysis:
         raise InvalidValueError(f"its terms or guards do not follow from {analysis.formula!r}; {_AGAIN}")
     if not plan.has_flags and again != analysis:
@@ -157,6 +172,7 @@ def _analysis(
     described: Sequence[Describe] | None,
     *,
     rules: int | None,
+    by_patient: bool,
 ) -> Analysis:
     """Return an analysis with the filters `of_all` before its own; only one with flags has `described`."""
     subset = filters_of(of_all, entry, rules)
@@ -164,9 +180,20 @@ def _analysis(
         condition(text, {}, codebook)
     if entry["kind"] == "describe":
         return replace(_describe(name, entry, codebook), subset=subset)
-    if entry["kind"] == "kaplan_meier":
-        return replace(_curves(name, entry, codebook, has_flags=described is not None), subset=subset)
-    return regression_of(name, entry, subset, codebook, described, rules=rules)
+    if entry["kind"] in ("kaplan_meier", _INCIDENCE):
+        require_estimand_used(entry)
+        if entry["kind"] == _INCIDENCE:
+            text_of(entry, "competing")
+        return replace(
+            _curves(name, entry, codebook, has_flags=described is not None),
+            subset=subset,
+            competing=competing_of(entry, codebook),
+            weights=weights_of(entry, codebook),
+            propensity=propensity_of(entry, narrowed(codebook, subset, rules), rules),
+            estimand=entry.get("estimand", ATE),
+        )
+    rules = rules if described is None else None
+    return regression_of(name, entry, subset, codebook, described, rules=rules, by_patient=by_patient)
 
 
 def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES_9.version) -> tuple[str, ...]:
@@ -187,11 +214,10 @@ def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES_9.
 
 def _columns_of(analysis: Analysis) -> Iterator[str]:
     yield from (name for text in analysis.subset for name in columns_in(text))
-    if isinstance(analysis, Regression):
-        yield from columns_of(analysis)
+    if isinstance(analysis, Describe):
+        yield from filter(None, (*analysis.columns, analysis.by))
     else:
-        own = analysis.columns if isinstance(analysis, Describe) else (analysis.time, analysis.event)
-        yield from filter(None, (*own, analysis.by))
+        yield from columns_of(analysis)
 
 
 def _require_rounding(plan: AnalysisPlan) -> None:
@@ -287,6 +313,8 @@ def _by(entry: Entry, codebook: Codebook) -> str | None:
 
 
 def _whole(name: str, value: object, most: int, least: int = 0) -> int:
+    if isinstance(value, float) and value.is_integer():  # as R writes every number
+        value = int(value)
     if isinstance(value, bool) or not isinstance(value, Integral) or not least <= int(value) <= most:
         raise InvalidValueError(f"{name} is a whole number from {least} to {most:,}, got {value!r:.80}")
     return int(value)

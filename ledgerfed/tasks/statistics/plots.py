@@ -14,15 +14,25 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
 from ledgerfed.audit.results.study import Shown
-from ledgerfed.audit.results.study_fits import RATIOS
+from ledgerfed.audit.results.study_fits import ratio_name
+from ledgerfed.audit.results.study_incidence import estimate_name
 from ledgerfed.audit.results.study_survival import AT_TIMES
-from ledgerfed.audit.results.study_text import basis_of, by_group, count_text, grid_of, marking_of
+from ledgerfed.audit.results.study_tables import curve_of, spline_charts
+from ledgerfed.audit.results.study_text import (
+    basis_of,
+    by_group,
+    count_text,
+    grid_of,
+    label_of,
+    labels_of,
+    marking_of,
+)
 from ledgerfed.display.fonts import fonts_for
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import without_middle
 from ledgerfed.protocol.analysis_plan import INTERCEPT, Curves, Regression
 
-_LONGEST, _LONGEST_TITLE = 42, 90
+_LONGEST, _LONGEST_TERM, _LONGEST_TITLE = 42, 56, 90
 _TIMES: Final = 12
 """At so many times at most the numbers at risk are given."""
 
@@ -35,32 +45,35 @@ def saved(figure: Figure, path: str | Path | IO[bytes] | None) -> Figure:
 
 
 def curves_figure(shown: Shown) -> Figure:
-    """Return the curves above the numbers at risk. Lines join the bins' ends, where the estimate is known."""
-    groups = by_group(shown)
-    time = cast("Curves", shown.analysis).time
-    label, style = _lettering([shown.title, *groups])
+    """Return the curves above the numbers at risk."""
+    groups, analysis = by_group(shown), cast("Curves", shown.analysis)
+    time, name = label_of(shown, analysis.time), estimate_name(analysis)
+    of_groups = None if analysis.by is None or shown.sites is None else label_of(shown, analysis.by)
+    label, style = _lettering([shown.title, time, of_groups or "", *groups])
     figure = Figure(figsize=(8, 4.8 + 0.25 * len(groups)), layout="constrained")
     chart, below = figure.subplots(2, sharex=True, height_ratios=[4, 0.25 * len(groups)])
     groups = {group: [row for row in rows if row["at_risk"]] or rows for group, rows in groups.items()}
     last, at_times = max(rows[-1]["time"] for rows in groups.values()), shown.part(AT_TIMES)
     for k, (group, rows) in enumerate(groups.items()):
         times = [0.0, *(row["time"] for row in rows)]
-        survival, low, high = (
-            np.array([1.0, *(row[name] for row in rows)], float) for name in ("survival", "lower", "upper")
-        )
-        chart.plot(times, survival, color=f"C{k}", marker="." * (at_times is None), markersize=4)
-        chart.fill_between(times, low, high, color=f"C{k}", alpha=0.18, linewidth=0)
+        curve = curve_of(group, rows, name, has_steps=shown.sites is not None)
+        chart.plot(curve.x, curve.y, color=f"C{k}", marker="." * (at_times is None), markersize=4)
+        chart.fill_between(curve.x, curve.lower, curve.upper, color=f"C{k}", alpha=0.18, linewidth=0)
         counts = {start: row["at_risk"] for start, row in zip(times, rows, strict=False)}
         if at_times is not None:
             later = (row for row in at_times.records() if row["group"] == group and row["time"] <= last)
             counts = {0.0: rows[0]["at_risk"]} | {row["time"]: row["at_risk"] for row in later}
         for at in _spread([*counts], last):
             below.text(at, k, count_text(counts[at]), ha="center", va="center", color=f"C{k}")
-    for text in chart.legend(chart.lines, [*map(label, groups)], frameon=False).get_texts():
+    legend = chart.legend(
+        chart.lines, [*map(label, groups)], frameon=False, title=of_groups and label(of_groups)
+    )
+    for text in (*legend.get_texts(), legend.get_title()):
         text.set(**style)
-    chart.set_title(label(shown.title, _LONGEST_TITLE), loc="left", **style)
+    chart.set_title(fill(label(shown.title, 2 * _LONGEST_TITLE), _LONGEST_TITLE - 10), loc="left", **style)
     chart.set_xlabel(label(time), **style)
-    chart.set_ylabel("survival, with 95 % interval")
+    chart.set_ylabel(f"{'cumulative ' * (name != 'survival')}{name}, with 95 % interval")
+    chart.set_ylim(0, 1.02 if name == "survival" else None)
     chart.tick_params(labelbottom=True)
     if at_times is not None:
         chart.set_xticks(_spread([row["time"] for row in at_times.records() if row["time"] <= last], last))
@@ -74,24 +87,42 @@ def curves_figure(shown: Shown) -> Figure:
 
 def forest_figure(shown: Shown) -> Figure:
     """Return a row for each term but the intercept: ratios on a logarithmic axis, or else coefficients."""
-    ratio = RATIOS.get(cast("Regression", shown.analysis).family)
+    ratio, labels = ratio_name(cast("Regression", shown.analysis)), labels_of(shown) if shown.sites else {}
     names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
     pairs = zip(shown.records(), grid_of(shown).rows, strict=True)
     rows, texts = zip(*((row, cells[1]) for row, cells in pairs if row["term"] != INTERCEPT), strict=True)
     value, low, high = (np.array([row[name] for row in rows], float) for name in names)
-    label, style = _lettering([shown.title, *(row["term"] for row in rows)])
-    figure = Figure(figsize=(9, 1.5 + 0.32 * len(rows)), layout="constrained")
+    terms = [labels.get(row["term"], row["term"]) for row in rows]
+    label, style = _lettering([shown.title, *terms])
+    figure = Figure(figsize=(9, 1.7 + 0.32 * len(rows)), layout="constrained")
     chart = figure.subplots()
     chart.axvline(1 if ratio else 0, color="0.5", linestyle="--", linewidth=1)
     chart.hlines(range(len(rows)), low, high, color="C0")
     chart.plot(value, range(len(rows)), "s", color="C0")
     if ratio:
         _as_ratios(chart)
-    _name_rows(chart, [label(row["term"]) for row in rows], style)
+    _name_rows(chart, [label(term, _LONGEST_TERM) for term in terms], style)
     _name_rows(chart.twinx(), texts, style)
-    chart.set_xlabel(f"{ratio or 'coefficient'}, with 95 % interval. {basis_of(shown)}")
-    figure.supxlabel(marking_of(shown), fontsize=9)
+    chart.set_xlabel(f"{ratio or 'coefficient'}, with 95 % interval")
+    figure.supxlabel(f"{basis_of(shown)}\n{marking_of(shown)}", fontsize=9)
     figure.suptitle(fill(label(shown.title, 3 * _LONGEST_TITLE), _LONGEST_TITLE), **style)
+    return figure
+
+
+def splines_figure(shown: Shown) -> Figure:
+    """Return the curve of each spline, one above the other."""
+    fit, curves = cast("Regression", shown.analysis), [*spline_charts(shown)]
+    label, style = _lettering([shown.title, *(one.x_title for one in curves)])
+    figure = Figure(figsize=(8, 1 + 3.5 * len(curves)), layout="constrained")
+    for chart, one in zip(figure.subplots(len(curves), squeeze=False)[:, 0], curves, strict=True):
+        (curve,) = one.curves
+        chart.axhline(1 if ratio_name(fit) else 0, color="0.5", linestyle="--", linewidth=1)
+        chart.plot(curve.x, curve.y, color="C0")
+        chart.fill_between(curve.x, curve.lower, curve.upper, color="C0", alpha=0.18, linewidth=0)
+        chart.set_xlabel(label(one.x_title), **style)
+        chart.set_ylabel(f"{one.y_title}, with 95 % interval")
+    figure.supxlabel(f"{basis_of(shown)}\n{marking_of(shown)}", fontsize=9)
+    figure.suptitle(fill(label(shown.title, 3 * _LONGEST_TITLE), _LONGEST_TITLE - 10), **style)
     return figure
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from typing import Any, Final
@@ -12,16 +12,12 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
-from ledgerfed.tasks.statistics.cases import complete_rows
 from ledgerfed.tasks.statistics.codebook import FEW, Column, Use, column_of, entry_of, reaching, uses_in
 from ledgerfed.tasks.statistics.derived_columns import as_entry, codebook_of, require_earlier, with_sources
 from ledgerfed.tasks.statistics.expressions import columns_in, evaluated
-from ledgerfed.tasks.statistics.formula import parse, spelled_column
 from ledgerfed.tasks.statistics.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.pooled_table import PooledTable
 from ledgerfed.tasks.statistics.rows import Rows, rows_of, values_of
-from ledgerfed.tasks.statistics.subsets import narrowed
-from ledgerfed.tasks.statistics.terms import is_category
 from ledgerfed.tasks.statistics.variables import texts_of
 
 _NAMED: Final = 12
@@ -36,20 +32,6 @@ class PooledPlan:
     plan: AnalysisPlan
     rows: Rows
     guessed: tuple[str, ...]
-
-    def absent_levels(self) -> Iterator[str]:
-        """Yield filters that take from a model's categories the levels that no complete row has."""
-        for fit in self.plan.regressions:
-            codebook, (kept, _) = self.plan.codebook, complete_rows(self.plan, fit, self.rows)
-            factors = [
-                one for model in filter(None, (fit, fit.propensity)) for one in parse(model.formula).factors
-            ]
-            for name in dict.fromkeys(one.column for one in factors if is_category(one, codebook)):
-                present = [codebook[name].levels[int(place)] for place in np.unique(kept.values[name])]
-                if name in self.guessed and 1 < len(present) < len(
-                    narrowed(codebook, fit.subset, self.plan.rules)[name].levels
-                ):
-                    yield f"{spelled_column(name)} in {present!r}"
 
 
 def pooled_plan(table: PooledTable, given: WrittenPlan) -> PooledPlan:
@@ -97,6 +79,8 @@ def pooled_plan(table: PooledTable, given: WrittenPlan) -> PooledPlan:
     )
     plan = written.finished()
     rows = rows_of({name: cells[name] for name in read}, plan, place="the table")
+    if plan.cluster_col is not None:
+        rows = rows.of_patients(table.ids(plan.cluster_col), "the table")
     return PooledPlan(written, plan, replace(rows, notes=(*patients.notes, *rows.notes)), tuple(guessed))
 
 

@@ -78,6 +78,10 @@ class PooledTable:
         members = self._rows.keys[self._member_col].iloc[self._rows.first].reset_index(drop=True)
         return nw.from_native(members, series_only=True)
 
+    def ids(self, name: str) -> pd.Series:
+        """Return the column of the patients' ids in a table whose rows stay apart."""
+        return _in_pandas(self._table, _own_name(self._table, "cluster_col", name)).rename(name)
+
     def patients(
         self,
         wanted: Mapping[str, str | None],

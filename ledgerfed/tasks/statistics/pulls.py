@@ -1,4 +1,4 @@
-"""How far a site pulls the coefficients of a fit. It computes that from its own rows, and tells nobody."""
+"""How far a site pulls the coefficients of a fit. It computes that, like `unit_check`, and tells nobody."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.own_rows import SNAPSHOT
 from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.unit_check import unit_notes
 
 
 def with_pulls(shown: Shown, sites: Mapping[str, SiteAnswers], *, are_all: bool) -> Shown:
@@ -31,12 +32,23 @@ def with_pulls(shown: Shown, sites: Mapping[str, SiteAnswers], *, are_all: bool)
     return replace(shown, pulls=pulls, unexplained=total, notes=(*shown.notes, *large))
 
 
+def with_own_checks(shown: Shown, sites: Mapping[str, SiteAnswers], *, are_all: bool) -> Shown:
+    """Return a result with the pulls of the sites whose rows are here, and the notes on their units."""
+    index = [one.name for one in shown.plan.analyses].index(shown.name) if shown.plan else 0
+    units = [
+        note + ". No other member sees this" * (not are_all)
+        for name, site in sites.items()
+        for note in unit_notes(shown, index, site, f"at {name}, the" if are_all else "your")
+    ]
+    return with_pulls(replace(shown, notes=(*units, *shown.notes)), sites, are_all=are_all)
+
+
 def with_own_pulls(tables: Sequence[Shown], home: Path) -> tuple[Shown, ...]:
-    """Return a study's results with the pull of the member whose directory is `home`, if it has rows."""
-    plan = next((one.plan for one in tables if "influence" in one.table), None)
+    """Return a study's results with the pulls and checks of the member in `home`, if it has rows."""
+    plan = next((one.plan for one in tables if "influence" in one.table or (one.rows and one.sites)), None)
     if plan is None or not (home / SNAPSHOT).exists():
         return tuple(tables)
     file, address = require_founded(home), own_signer(home).address
     own = SiteAnswers(plan, Rows.load(home / SNAPSHOT)[0], b"")
     sites = {name: own for name, index in file.places.items() if file.addresses[index] == address}
-    return tuple(with_pulls(shown, sites, are_all=False) for shown in tables)
+    return tuple(with_own_checks(shown, sites, are_all=False) for shown in tables)

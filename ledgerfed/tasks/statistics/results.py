@@ -8,7 +8,7 @@ from math import nan
 from numbers import Real
 from pathlib import Path
 from statistics import NormalDist
-from typing import IO, TYPE_CHECKING, Any, Final, Self
+from typing import IO, TYPE_CHECKING, Any, Final, Self, cast
 
 import numpy as np
 import pandas as pd
@@ -17,14 +17,17 @@ from ledgerfed.audit.results import study_methods
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_csv import Tabular, csv_of
 from ledgerfed.audit.results.study_curves import LogRank
+from ledgerfed.audit.results.study_estimable import reasons
+from ledgerfed.audit.results.study_fits import covariance_of
 from ledgerfed.audit.results.study_parts import FLOW, flow_of
 from ledgerfed.audit.results.study_release import released
+from ledgerfed.audit.results.study_splines import SPLINE_CURVES, SPLINE_TESTS
 from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
-from ledgerfed.protocol.analysis_plan import INTERCEPT
+from ledgerfed.protocol.analysis_plan import INTERCEPT, Regression
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 
@@ -37,13 +40,15 @@ _COUNTS: Final = (
     "at_risk",
     "events",
     "censored",
+    "competing",
     "removed",
     "remaining",
     "rows",
     "sites",
     "df",
 )
-_NAMES: Final = ("column", "level", "group", "term", "step", "component")
+_NAMES: Final = ("column", "level", "group", "term", "step", "component", "test")
+_SPLINES: Final = "write one into the formula, as in rcs(age, [35, 49, 61, 77]), and see its notes"
 _LATER: Final = "a study of rules 7 has none; propose it anew"
 
 
@@ -199,7 +204,26 @@ class Description(StatisticsResult):
         return pd.DataFrame(counts, pd.Index(names, name=column), [*groups[: counts.shape[1]]])
 
 
-class SurvivalCurves(StatisticsResult):
+class _TimeToEvent(StatisticsResult):
+    """Curves over time. `table` has a row for each group and bin, whose end is the `time`."""
+
+    @property
+    def at_times(self) -> pd.DataFrame:
+        """Those `at_risk` and the estimate with its 95 % interval, at the asked or a few round times."""
+        return self._part(AT_TIMES, _LATER)
+
+    def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
+        """Return a figure of the curves with 95 % intervals and numbers at risk, and write it to `path`."""
+        from ledgerfed.tasks.statistics.plots import curves_figure, saved
+
+        return saved(curves_figure(self._shown), path)
+
+
+class CumulativeIncidence(_TimeToEvent):
+    """Curves of the `incidence` of an event beside a competing one, with a row for each group and bin."""
+
+
+class SurvivalCurves(_TimeToEvent):
     """Kaplan-Meier curves. `table` has a row for each group and bin, whose end is the `time`."""
 
     @property
@@ -213,11 +237,6 @@ class SurvivalCurves(StatisticsResult):
         return self._shown.stratified_logrank
 
     @property
-    def at_times(self) -> pd.DataFrame:
-        """Those `at_risk` and `survival` with its 95 % interval, at the asked or a few round times."""
-        return self._part(AT_TIMES, _LATER)
-
-    @property
     def medians(self) -> pd.DataFrame:
         """Each group's `median` survival with its 95 % interval; NaN where that is not reached."""
         return self._part(MEDIANS, _LATER)
@@ -227,12 +246,6 @@ class SurvivalCurves(StatisticsResult):
         """The share that survives each bin's end, by group; NaN where a group has no estimate."""
         table = self.table
         return table.pivot(index="time", columns="group", values="survival")[table["group"].unique()]
-
-    def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
-        """Return a figure of the curves with 95 % intervals and numbers at risk, and write it to `path`."""
-        from ledgerfed.tasks.statistics.plots import curves_figure, saved
-
-        return saved(curves_figure(self._shown), path)
 
 
 class RegressionResult(StatisticsResult):
@@ -267,6 +280,22 @@ class RegressionResult(StatisticsResult):
     def ph_test(self) -> pd.DataFrame:
         """The tests of proportional hazards, for each term and for all."""
         return self._part(study_methods.PH_TEST, "fit a Cox model with ph_test=True")
+
+    @property
+    def spline_tests(self) -> pd.DataFrame:
+        """For each spline, the Wald tests of any effect and of one that is not linear."""
+        return self._part(SPLINE_TESTS, _SPLINES)
+
+    @property
+    def spline_curves(self) -> pd.DataFrame:
+        """For each spline, the contrast of each `value` with the median of its knots."""
+        return self._part(SPLINE_CURVES, _SPLINES)
+
+    @property
+    def not_estimable(self) -> pd.Series:
+        """Why terms have no estimate: `empty`, `aliased`, `separated` or `reference`; empty if released."""
+        terms, found = self.params.index, reasons(self._shown.table)
+        return pd.Series([*found.values()], terms[[*found]], dtype=object)
 
     @property
     def balance(self) -> pd.DataFrame:
@@ -327,10 +356,15 @@ class RegressionResult(StatisticsResult):
         if self.is_released:
             raise NotFoundError("a released model has no covariance matrix; a member's own result has it")
         terms = self.params.index
-        matrix = np.zeros((len(terms), len(terms)))
-        upper = np.triu_indices(len(terms))
-        matrix[upper] = matrix.T[upper] = [*map(float, self._shown.table["covariance"])]
-        return pd.DataFrame(matrix, terms, terms)
+        fit = cast("Regression", self._shown.analysis)
+        return pd.DataFrame(covariance_of(fit, self._shown.table), terms, terms)
+
+    def plot_splines(self, path: str | Path | IO[bytes] | None = None) -> Figure:
+        """Return a figure of `spline_curves` with 95 % intervals, and write it to `path`."""
+        from ledgerfed.tasks.statistics.plots import saved, splines_figure
+
+        self._part(SPLINE_CURVES, _SPLINES)
+        return saved(splines_figure(self._shown), path)
 
     def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
         """Return a forest plot of the effects with 95 % intervals, and write it to `path`."""
@@ -348,6 +382,7 @@ class RegressionResult(StatisticsResult):
 _CLASSES: Final = {
     "describe": Description,
     "kaplan_meier": SurvivalCurves,
+    "cumulative_incidence": CumulativeIncidence,
     "glm": RegressionResult,
     "cox": RegressionResult,
 }

@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.data.modalities.labels import counted, listed
+from ledgerfed.data.modalities.labels import counted, labels, listed
 from ledgerfed.data.modalities.other_names import renaming, similar_name
 from ledgerfed.data.modalities.source import find_name
 from ledgerfed.data.modalities.withdrawn import Withdrawn
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
-from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Variable
+from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
 from ledgerfed.protocol.versions import RULES_9
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
 from ledgerfed.tasks.statistics.expressions import Value, evaluated, undefined
@@ -35,6 +35,8 @@ from ledgerfed.tasks.statistics.precedence import unambiguous
 if TYPE_CHECKING:
     import pandas as pd
 
+PATIENT: Final = ""
+"""Under a `cluster_col`, the column that numbers each row's patient. No variable has that name."""
 _INFINITE: Final = "this plan of an earlier release takes the first two for infinite, a new one for missing"
 _CHUNK: Final = 1 << 14
 _MIXING: Final = ((32, np.uint64(0xBF58476D1CE4E5B9)), (29, np.uint64(0x94D049BB133111EB)))
@@ -59,6 +61,22 @@ class Rows:
     def __getitem__(self, chosen: NDArray[np.bool_] | NDArray[np.integer[Any]]) -> Rows:
         """Return some of the rows, without notes and ids."""
         return Rows({name: values[chosen] for name, values in self.values.items()})
+
+    @property
+    def patients(self) -> int:
+        """How many there are; each row is one, unless the plan has a `cluster_col`."""
+        return len(np.unique(self.values[PATIENT])) if PATIENT in self.values else len(self)
+
+    def of_patients(self, ids: pd.Series, place: str) -> Rows:
+        """Return the rows with their patients' numbers; InvalidValueError: one has no id."""
+        texts = np.array(labels(ids), object)
+        if lacking := int((texts == "").sum()):
+            raise InvalidValueError(
+                f"{place}: {counted(lacking, 'row')} without a patient in {ids.name!r}, the cluster_col; "
+                "fill it in, or drop them"
+            )
+        numbers = np.unique(texts, return_inverse=True)[1].astype(np.float64)
+        return replace(self, values={**self.values, PATIENT: numbers})
 
     @property
     def digest(self) -> bytes:
@@ -106,7 +124,7 @@ class Rows:
 
     def complete(self, names: Iterable[str]) -> dict[str, Floats]:
         """Return these columns in the rows that have a value in all of them."""
-        columns = {name: self.values[name] for name in names}
+        columns = {name: self.values[name] for name in (*names, *self.values.keys() & {PATIENT})}
         missing = np.zeros(len(self), np.bool_)
         for values in columns.values():
             missing |= np.isnan(values)
@@ -236,6 +254,11 @@ def _own_names(names: Iterable[str], wanted: Sequence[str], place: str) -> list[
 
 
 def _events(plan: AnalysisPlan) -> set[str | None]:
-    fits = (*plan.regressions, *(fit.propensity for fit in plan.regressions if fit.propensity is not None))
+    weighted: tuple[Curves | Regression, ...] = (*plan.curves, *plan.regressions)
+    fits = (*plan.regressions, *filter(None, (one.propensity for one in weighted)))
     outcomes = (parse(fit.formula).outcome.column for fit in fits if fit.family == BINOMIAL)
-    return {*outcomes, *(one.event for one in plan.curves), *(fit.event for fit in plan.regressions)}
+    competing = (
+        *(one.competing for one in plan.curves),
+        *(fit.methods.competing for fit in plan.regressions),
+    )
+    return {*outcomes, *competing, *(one.event for one in weighted)}

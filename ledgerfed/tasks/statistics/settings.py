@@ -20,7 +20,7 @@ from ledgerfed.protocol.analysis_plan import (
     release_in_words,
 )
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.plan_words import methods_in_words, tests_in_words
+from ledgerfed.protocol.plan_words import curves_in_words, methods_in_words, tests_in_words
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.versions import RULES_8, RULES_9
 
@@ -68,11 +68,11 @@ def analysis_in_words(analysis: Analysis) -> str:
         what = f"Table 1 of {', '.join(analysis.columns)}{_grouped(analysis.by)}"
         what += "".join(f", {name} counted by level" for name in analysis.categorical)
     elif isinstance(analysis, Curves):
-        what = (
-            f"Kaplan-Meier curves of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
-        )
+        kind = "Kaplan-Meier curves" if analysis.competing is None else "cumulative incidence"
+        what = f"{kind} of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
+        what = ", ".join([what, *curves_in_words(analysis)])
     else:
-        kind = "Cox" if analysis.event else analysis.family
+        kind = "Fine-Gray" if analysis.methods.competing else "Cox" if analysis.event else analysis.family
         what = f"{kind} regression {analysis.formula}" + f" with the event {analysis.event}" * bool(
             analysis.event
         )
@@ -104,7 +104,9 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     yield f"a model needs {plan.rows_per_column} complete rows for each of its terms (rows_per_column)"
     if plan.regressions and not plan.has_flags:
         yield f"moments of the members' own figures need {plan.min_sites} members with rows (min_sites)"
-    if plan.id_col == "":
+    if plan.cluster_col is not None:
+        yield f"a patient's rows stay apart, and errors are clustered by {plan.cluster_col} (cluster_col)"
+    elif plan.id_col == "":
         yield "every row counts, also where ids repeat (id_col)"
     elif named := [f"{key} = {value}" for key in _OF_ROWS if (value := getattr(plan, key)) is not None]:
         yield f"a patient's rows are joined, with {', '.join(named)}"

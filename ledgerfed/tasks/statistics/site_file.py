@@ -121,20 +121,22 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
         columns[name] = patients.cells_at(cells, rows).rename_axis(ROW)
         notes += [*said, *on_visits]
     found = rows_of(columns, plan, place=table.opened.origin, doubts=table.opened.doubts)
+    if plan.cluster_col is not None:
+        found = found.of_patients(frame[table.id_col], table.opened.origin)
     return replace(found, notes=(*notes, *found.notes), ids=_hashed_ids(table, patients))
 
 
 def id_headings(source: Source, plan: AnalysisPlan | None = None) -> list[str]:
     """Return the table's own names of the ids that the plan or the settings name; raises as `read_rows`."""
     settings = SiteSettings.beside(source.place)
-    if plan is not None and (plan.id_col or plan.visit_col):
+    if plan is not None and (plan.id_col or plan.cluster_col or plan.visit_col):
         return settings.own(_open(source, plan).known_by)[::-1]
     return [own for own, one in settings.columns.items() if one.name in ID_HEADINGS]
 
 
 def _open(source: Source, plan: AnalysisPlan) -> _SiteTable:
     settings = SiteSettings.beside(source.place)
-    keys = settings.own(plan.id_col, plan.visit_col, *ID_HEADINGS)
+    keys = settings.own(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
     levels = {own: one.levels for one in plan.variables if one.levels for own in settings.own(one.name)}
 
     def keeps(column: str, code: Any, text: str) -> bool:
@@ -150,7 +152,8 @@ def _open(source: Source, plan: AnalysisPlan) -> _SiteTable:
     texts += read.of(Kind.TIME)  # a code such as 20240131 is what the codebook says
     texts += [name for name in read.of(Kind.NUMBER) if has_long_numbers(read.columns[name].values)]
     opened = settings.applied(source_of(read, Path(), texts, time_col=""))
-    named = _required(opened, plan.id_col, "id_col", plan) if plan.id_col else settings.id_column(opened)
+    key, name = ("id_col", plan.id_col) if plan.cluster_col is None else ("cluster_col", plan.cluster_col)
+    named = _required(opened, name, key, plan) if name else settings.id_column(opened)
     found = named or find_ids(opened.frame, visit=opened.find(plan.visit_col))
     return _SiteTable(read, opened, settings, found, named or usual_id(opened.frame.columns) or found)
 
@@ -172,7 +175,7 @@ def _patients(table: _SiteTable, plan: AnalysisPlan) -> PatientRows:
     origin, frame = table.opened.origin, table.opened.frame
     visit_col = table.opened.find(plan.visit_col) if plan.visit_col else event_column(frame)
     rows = patient_rows(origin, frame, id_col=None, visit_col=visit_col)
-    if plan.id_col == "":
+    if plan.id_col == "" or plan.cluster_col is not None:
         return rows
     if table.id_col is None:
         has_visits = bool(visit_col and (plan.visit_col or plan.visit))

@@ -22,6 +22,7 @@ from ledgerfed.tasks.statistics.likelihoods import (
 from ledgerfed.tasks.statistics.own_estimates import own_estimates
 from ledgerfed.tasks.statistics.partial_likelihood import PartialLikelihood, RiskSets
 from ledgerfed.tasks.statistics.random_intercepts import marginal, own_mode
+from ledgerfed.tasks.statistics.subdistribution import Subdistribution
 
 
 class SiteModel:
@@ -53,6 +54,8 @@ class SiteModel:
 
     def within(self, slopes: Floats) -> Derivatives:
         """Return the derivatives in the slopes, if the site has its own intercept or baseline."""
+        if self.fit.methods.competing is not None:
+            return Subdistribution(self.cases, self.slopes, slopes)
         if self.fit.family == COX:
             return PartialLikelihood(self._risk_sets, self.slopes, slopes)
         return own_intercept(self.fit.family, self.cases, self.slopes, slopes)
@@ -76,6 +79,12 @@ class SiteModel:
 
     def row_scores(self, found: Derivatives) -> Floats:
         """Return the scores whose products add up to the variance of the gradient, at the user's weights."""
+        if self.fit.methods.by_patient and self.cases.patient is not None:
+            by_patient = np.zeros(
+                (self.cases.patient.max(initial=-1) + 1, (scores := found.scores()).shape[1])
+            )
+            np.add.at(by_patient, self.cases.patient, scores)
+            return by_patient
         if not self.fit.methods.frequencies:
             return found.scores()
         return found.scores() / np.sqrt(self.cases.weights * self.cases.largest)[:, None]

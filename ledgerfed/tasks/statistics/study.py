@@ -49,11 +49,11 @@ from ledgerfed.tasks.statistics.formula import spelled_column, without_category
 from ledgerfed.tasks.statistics.options import GROUPS, Controls
 from ledgerfed.tasks.statistics.own_levels import lone_level_notes
 from ledgerfed.tasks.statistics.plan_file import CONTROLS, WrittenPlan
-from ledgerfed.tasks.statistics.planning import filters_of
 from ledgerfed.tasks.statistics.pooled_plan import PooledPlan, expressions_of, pooled_plan, require_columns_of
 from ledgerfed.tasks.statistics.pooled_table import PooledTable, open_pooled
-from ledgerfed.tasks.statistics.pulls import with_pulls
+from ledgerfed.tasks.statistics.pulls import with_own_checks
 from ledgerfed.tasks.statistics.results import (
+    CumulativeIncidence,
     Description,
     RegressionResult,
     Simulated,
@@ -107,7 +107,8 @@ def simulate_statistics(
         raise InvalidValueError(
             f"columns is a codebook such as {{'age': {{'range': [18, 110]}}}}, got {columns!r:.80}"
         )
-    table = open_pooled(df, member_col=member_col, id_col=chosen["id_col"], visit_col=chosen["visit_col"])
+    id_col = chosen["id_col"] if chosen["cluster_col"] is None else ""
+    table = open_pooled(df, member_col=member_col, id_col=id_col, visit_col=chosen["visit_col"])
     derived = expressions_of({name: as_entry(entry) for name, entry in (columns or {}).items()})
     require_columns_of(table, (columns or {}).keys() - derived.keys())
     home = workspace_of(workspace)
@@ -129,8 +130,9 @@ class Study(Controls):
     """Members with their rows, ready for analyses; made by `simulate_statistics`.
 
     Every analysis raises InvalidValueError for a mistake in its arguments or columns, and FitError if the
-    rows give no result, as with separation or too few events. Each takes `subset`, a condition such as
-    "age >= 18" or a list of them, and the `name` that it has in `write_plan`.
+    rows give no result, as without any event. A term without an estimate is NaN, and a note says why. Each
+    takes `subset`, a condition such as "age >= 18" or a list of them, and the `name` that it has in
+    `write_plan`.
     """
 
     privacy: str
@@ -172,13 +174,56 @@ class Study(Controls):
         by: str | None = None,
         times: Iterable[float] | None = None,
         *,
+        weights_col: str | None = None,
+        propensity: str | None = None,
+        estimand: str | None = None,
         subset: _Texts | None = None,
         name: str | None = None,
     ) -> SurvivalCurves:
-        """Return the survival curve of each level of `by`, estimates at the `times`, medians and tests."""
-        asked = [*times] if isinstance(times, Iterator) else times
-        found = self._run("kaplan_meier", name, time=time, event=event, by=by, times=asked, subset=subset)
-        return cast("SurvivalCurves", found)
+        """Return the survival curve of each level of `by`, estimates at the `times`, medians and tests.
+
+        With `weights_col` or a `propensity`, as in `glm`, the curves are weighted, and have no log-rank test.
+        """
+        keys = {
+            "time": time,
+            "event": event,
+            "by": by,
+            "times": [*times] if isinstance(times, Iterator) else times,
+        }
+        keys |= {"weights_col": weights_col, "propensity": propensity, "estimand": estimand}
+        return cast("SurvivalCurves", self._run("kaplan_meier", name, **keys, subset=subset))
+
+    def cumulative_incidence(
+        self,
+        time: str,
+        event: str,
+        competing: str,
+        by: str | None = None,
+        times: Iterable[float] | None = None,
+        *,
+        weights_col: str | None = None,
+        propensity: str | None = None,
+        estimand: str | None = None,
+        subset: _Texts | None = None,
+        name: str | None = None,
+    ) -> CumulativeIncidence:
+        """Return the share that has had the `event`, where a `competing` one rules it out (Aalen-Johansen).
+
+        Both are columns of 0 and 1; a row with both has the event. Other arguments are as in `kaplan_meier`.
+        """
+        keys = {
+            "time": time,
+            "event": event,
+            "by": by,
+            "times": [*times] if isinstance(times, Iterator) else times,
+        }
+        keys |= {
+            "competing": competing,
+            "weights_col": weights_col,
+            "propensity": propensity,
+            "estimand": estimand,
+        }
+        return cast("CumulativeIncidence", self._run("cumulative_incidence", name, **keys, subset=subset))
 
     def glm(
         self,
@@ -240,6 +285,7 @@ class Study(Controls):
         formula: str,
         event: str,
         *,
+        competing: str | None = None,
         baseline: str | None = None,
         strata: _Texts | None = None,
         entry: str | None = None,
@@ -257,6 +303,8 @@ class Study(Controls):
         """Return a Cox model of the time before the `~`, with Efron's ties; other arguments are as in `glm`.
 
         Args:
+            competing: the column of an event that rules the other out, for Fine and Gray's model. That has
+                Breslow's ties and robust errors.
             baseline: "member" stratifies by member, as does site_effects="fixed". With "common", all share
                 one baseline hazard, so that a term may be constant within a member.
             strata: further columns whose levels have baselines of their own.
@@ -267,6 +315,7 @@ class Study(Controls):
         keys = {"baseline": baseline, "strata": strata, "entry": entry, "ph_test": ph_test, "offset": offset}
         keys |= {"site_effects": site_effects, "heterogeneity": heterogeneity, "weights_col": weights_col}
         keys |= {"propensity": propensity, "estimand": estimand, "cov_type": cov_type, "subset": subset}
+        keys |= {"competing": competing}
         return cast("RegressionResult", self._run("cox", name, formula=formula, event=event, **keys))
 
     def write_plan(self, path: str | Path) -> Path:
@@ -291,9 +340,6 @@ class Study(Controls):
             keys["offset"] = spelled_column(offset)
         analysis = {"name": kind if name is None else name, "kind": kind, **_given(keys)}
         pooled = self._planned([analysis])
-        if absent := [*pooled.absent_levels()]:
-            analysis["subset"] = [*filters_of((), analysis), *absent]
-            pooled = self._planned([analysis])
         result = self._result(pooled, self._workspace(kind), notes)
         if name is None:
             names = (kind if k == 1 else f"{kind}-{k}" for k in count(1))
@@ -324,7 +370,7 @@ class Study(Controls):
             )
         self._require_answers(played)
         [shown] = shown_tables(run.config, played.model, dict(enumerate(self.members)))
-        shown = with_neighbours(with_pulls(shown, answers, are_all=True), self._rows_used)
+        shown = with_neighbours(with_own_checks(shown, answers, are_all=True), self._rows_used)
         if shown.rows and shown.rows_used is not None:
             self._rows_used[shown.title] = shown.rows_used
         of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()

@@ -27,6 +27,7 @@ def passing(rows: Rows, subset: Sequence[str], plan: AnalysisPlan) -> tuple[Rows
 def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Codebook:
     """Return the codebook without the levels that a filter on one column excludes, unless it excludes all.
 
+    From rules 9 on, it also keeps them if one is left, so that the term is there to be not estimable.
     A filter that keeps only positive numbers also raises a range above 0, so that it has a logarithm.
     """
     found = dict(codebook)
@@ -36,7 +37,9 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
                 each_level = {name: np.arange(len(levels), dtype=np.float64)}
                 passes = condition(text, each_level, codebook, rules) == 1
                 kept = tuple(level for level in found[name].levels if passes[levels.index(level)])
-                found[name] = replace(found[name], levels=kept or found[name].levels)
+                found[name] = replace(
+                    found[name], levels=kept if kept[rules is not None :] else found[name].levels
+                )
             case [name] if (least := least_positive(text)) is not None:
                 low, variable = floor(least * MILLION), found[name]
                 if (variable.low or 0) <= 0 < low < (variable.high or 0):
@@ -47,7 +50,9 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
 def in_levels_of(rows: Rows, codebook: Codebook, narrower: Codebook) -> Rows:
     """Return rows that have passed the filters, with the indices of their levels in the narrower codebook."""
     values = dict(rows.values)
-    for name in (name for name in values if narrower[name].levels != codebook[name].levels):
+    for name in (
+        name for name in values.keys() & codebook.keys() if narrower[name].levels != codebook[name].levels
+    ):
         kept = narrower[name].levels
         places = [kept.index(level) if level in kept else np.nan for level in codebook[name].levels]
         values[name] = np.array([*places, np.nan])[np.nan_to_num(values[name], nan=-1).astype(np.intp)]

@@ -19,6 +19,7 @@ def as_written(plan: AnalysisPlan) -> WrittenPlan:
         rows_per_column=plan.rows_per_column,
         min_sites=plan.min_sites,
         id_col=plan.id_col,
+        cluster_col=plan.cluster_col,
         visit_col=plan.visit_col,
         visit=plan.visit,
         columns={variable.name: written_column(variable) for variable in plan.variables},

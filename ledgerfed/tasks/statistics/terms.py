@@ -18,6 +18,7 @@ from itertools import product
 from math import ceil, floor, prod
 from typing import Final
 
+from ledgerfed.audit.results.study_splines import piece_of
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import INTERCEPT, LARGEST, MAX_TERMS, MILLION, Term
@@ -102,11 +103,12 @@ def _contrasts(factor: Factor, codebook: Codebook) -> list[int | None]:
         raise InvalidValueError(
             f"{variable.name!r} has only the level {variable.levels[0]!r}; leave it out of the formula"
         )
-    reference = _reference(factor, variable.levels)
+    reference = reference_level(factor, variable.levels)
     return [level for level in range(len(variable.levels)) if level != reference]
 
 
-def _reference(factor: Factor, levels: tuple[str, ...]) -> int:
+def reference_level(factor: Factor, levels: tuple[str, ...]) -> int:
+    """Return the index of a category's reference; InvalidValueError: it has no such level."""
     chosen = factor.reference
     if chosen is None:
         return 0
@@ -136,6 +138,14 @@ def _interval(factor: Factor, codebook: Codebook) -> _Interval:
     match factor.transform:
         case "":
             return start, end
+        case "rcs":
+            knots = [*map(Fraction, factor.knots)]
+            if knots[0] < start or knots[-1] > end:
+                raise InvalidValueError(
+                    f"the knots of {factor.column!r} run from {factor.knots[0]} to {factor.knots[-1]}, and "
+                    f"its range from {written(low)} to {written(high)}; put them within it"
+                )
+            return Fraction(0), piece_of(end, knots, factor.piece)
         case "cube":
             return start**3, end**3
         case "square":

@@ -54,13 +54,8 @@ def fit(rows, formula, keys=(), **controls):
         ("visits ~ hiv", POISSON),
         ("days ~ hiv", COX),
         ("days ~ C(hiv)", COX | {"baseline": "common"}),
-        ("days ~ grade + bmi", {}),
         ("bmi ~ grade", {}),
         ("grade ~ bmi", {}),
-        ("bmi ~ hiv * male", {}),
-        ("bmi ~ coded * C(male) + days", {}),
-        ("bmi ~ hiv + male + both", {}),
-        ("bmi ~ male", {"propensity": "dead ~ coded"}),
     ],
 )
 def test_a_cell_of_fewer_than_min_cell_rows_withholds_a_model_and_members_are_told(formula, keys):
@@ -68,6 +63,33 @@ def test_a_cell_of_fewer_than_min_cell_rows_withholds_a_model_and_members_are_to
         exact = fit(patients(few), formula, keys)
         assert (exact.status, released(exact).status) == ("done", status)
         assert any("a release withholds" in note for note in exact.notes) == (few < 5)
+
+
+def shown_terms(exact):
+    return [row[0] for row in released(exact).rows if row[1] is not None]
+
+
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+@pytest.mark.parametrize(
+    ("formula", "left"),
+    [
+        ("days ~ grade + bmi", ["bmi"]),
+        ("bmi ~ hiv * male", ["male"]),
+        ("bmi ~ coded * C(male) + days", ["days"]),
+        ("bmi ~ hiv + male + both", ["male"]),
+    ],
+)
+def test_the_terms_that_single_out_a_small_cell_are_redacted_and_the_others_stand(formula, left):
+    for few in (1, 4):
+        assert shown_terms(exact := fit(patients(few), formula)) == left
+        assert any("a release redacts" in note for note in exact.notes)
+    assert len(shown_terms(exact := fit(patients(5), formula))) == len(exact.rows)
+
+
+def test_the_balance_of_a_term_with_a_small_cell_is_not_released():
+    fits = (released(fit(patients(few), "bmi ~ male", {"propensity": "dead ~ coded"})) for few in (4, 5))
+    assert [any(row[1] is not None for row in one.part("balance").rows) for one in fits] == [False, True]
 
 
 def test_the_pooled_values_count_though_each_site_has_only_one():
@@ -86,15 +108,19 @@ def test_a_few_further_values_do_not_lift_the_guard(grades, terms):
 
 @pytest.mark.ci
 @pytest.mark.parametrize(("outcome", "keys"), [("dead", LOGISTIC), ("days", COX)])
-def test_a_rough_fit_does_not_tell_that_nobody_of_five_died(outcome, keys):
+def test_a_release_does_not_tell_that_nobody_of_five_died(outcome, keys):
     exact = fit(pd.concat([patients(0)[19:], *[patients(0)[24:]] * 20]), f"{outcome} ~ hiv + bmi", keys)
-    assert (exact.status, released(exact).status) == ("rough", "withheld")
+    assert "hiv" not in shown_terms(exact)
+    assert not {"separation", "rough"} & {released(exact).status}
 
 
 def test_a_released_failure_names_no_level_and_does_not_tell_an_empty_cell_from_a_small_one():
     rows = patients(1)
     frames = rows, patients(0), rows.assign(hiv=0), rows.assign(male=rows.hiv)
-    fits = [fit(frame, "dead ~ C(hiv) + male", LOGISTIC) for frame in frames]
+    public = [released(fit(frame, "dead ~ C(hiv) + male", LOGISTIC)) for frame in frames[:3]]
+    assert {tuple(row[1] is None for row in one.rows) for one in public} == {(True, True, False)}
+    assert len({one.notes for one in public}) == 1
+    fits = [fit(frame, "dead ~ C(hiv) + male", LOGISTIC, rules=None) for frame in frames]
     assert [one.status for one in fits] == ["done", "separation", "too-few", "collinear"]
     assert len({json.dumps(table_of(released(one)).document()) for one in fits}) == 1
     assert "hiv" not in released(fits[0]).problem

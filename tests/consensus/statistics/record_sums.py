@@ -9,7 +9,7 @@ import json
 from functools import partial
 from pathlib import Path
 
-from support.federations.study_replies import COLUMNS, METHODS, outline, sites
+from support.federations.study_replies import COLUMNS, METHODS, METHODS_9, outline, sites
 
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.protocol.hashing import to_hex
@@ -25,6 +25,7 @@ ANALYSES = {
     "cross counts of deaths": {"kind": "cox", "formula": "days ~ coded + arm", "event": "dead"},
     "cross counts of a propensity": METHODS["logistic with a propensity"]
     | {"propensity": "arm ~ age + coded"},
+    **METHODS_9,
 }
 
 

@@ -37,8 +37,15 @@ def case_of(family, *, strong=2.7, level=0.0, widening=3):
     return Case(family, frame.assign(y=draws[family]()), widening)
 
 
-def table_of(case):
-    return run_plan(case.plan(), case.frame).tables[0]
+def table_of(case, rules=9):
+    plan = case.plan()
+    if rules < 9:
+        plan = replace(plan, rules=None, regressions=(replace(plan.regressions[0], categories=()),))
+    return run_plan(plan, case.frame).tables[0]
+
+
+def not_estimable(table):
+    return {table["terms"][one["term"]]: one["reason"] for one in table["not_estimable"]}
 
 
 @pytest.mark.parametrize(
@@ -80,15 +87,18 @@ def test_a_small_reference_level_without_events_is_separation():
     frame = frame.assign(
         x0=frame.x0 * (1 - frame.x3), x3=(1 - frame.x0) * (1 - frame.x3), y=frame.y * (1 - frame.x3)
     )
-    assert table_of(Case("binomial", frame))["status"] == "separation"
+    assert table_of(Case("binomial", frame), rules=8)["status"] == "separation"
+    assert [*not_estimable(table_of(Case("binomial", frame)))] == ["Intercept", "x0[T.1]", "x3[T.1]"]
 
 
 @pytest.mark.parametrize(("family", "level"), [("binomial", -1), ("poisson", 0), ("cox", -1)])
 def test_a_level_without_events_is_named_as_separation(family, level):
     frame = case_of(family, level=level).frame
     frame.loc[frame.x3 == 1, "event" if family == "cox" else "y"] = 0
-    table = table_of(Case(family, frame))
+    table = table_of(case := Case(family, frame), rules=8)
     assert (table["status"], table["about"], "params" in table) == ("separation", "x3[T.1]", False)
+    assert not_estimable(table := table_of(case)) == {"x3[T.1]": "separated"}
+    assert max(case.errors(table)) < 0.01
 
 
 def test_a_covariate_that_splits_the_outcomes_is_named_as_separation():
@@ -100,8 +110,9 @@ def test_a_covariate_that_splits_the_outcomes_is_named_as_separation():
 @pytest.mark.parametrize("family", ["gaussian", "poisson", "cox"])
 def test_a_term_that_the_others_explain_is_named(family):
     frame = case_of(family).frame
-    table = table_of(Case(family, frame.assign(x4=frame.x1 / 7 - 3 * frame.x2)))
+    table = table_of(case := Case(family, frame.assign(x4=frame.x1 / 7 - 3 * frame.x2)), rules=8)
     assert (table["status"], table["about"], table["sums"]) == ("collinear", "x4", 1)
+    assert not_estimable(table_of(case)) == {"x4": "aliased"}
 
 
 def test_a_linear_model_without_residuals_says_so():

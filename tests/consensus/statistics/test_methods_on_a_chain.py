@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from support.federations.study_replies import METHODS, plan_of_methods, sites
+from support.federations.study_replies import METHODS, METHODS_9, plan_of_methods, sites
 from support.histories.second_verifier import verify_bundle
 
 from benchmarks.statistics.statistics_runs import configuration_of
@@ -31,10 +31,15 @@ SHORT = (
 """The methods with few and small sums."""
 
 
-def play_and_verify(methods, directory):
-    plan, workspace = plan_of_methods(methods, min_sites=3), directory / "workspace"
+def rows_at(own, plan, name):
+    rows = rows_of(own, plan, place=name)
+    return rows if plan.cluster_col is None else rows.of_patients(own[plan.cluster_col], name)
+
+
+def play_and_verify(methods, directory, **controls):
+    plan, workspace = plan_of_methods(methods, min_sites=3, **controls), directory / "workspace"
     answers = (
-        SiteAnswers(plan, rows_of(own, plan, place=name), keccak(name.encode()))
+        SiteAnswers(plan, rows_at(own, plan, name), keccak(name.encode()))
         for name, (_, own) in zip(NAMES, sites(len(NAMES)).groupby("site"), strict=True)
     )
     run = SumRun(configuration_of(plan, [128] * len(NAMES)), [*map(AnsweringTask, answers)])
@@ -58,3 +63,13 @@ def test_a_plan_of_the_short_methods_passes_both_verifiers(tmp_path):
 @pytest.mark.slow
 def test_a_plan_of_all_other_methods_passes_both_verifiers(tmp_path):
     play_and_verify([name for name in METHODS if name not in SHORT], tmp_path)
+
+
+@pytest.mark.slow
+def test_the_methods_of_rules_9_pass_both_verifiers(tmp_path):
+    play_and_verify([*METHODS_9], tmp_path)
+
+
+@pytest.mark.slow
+def test_errors_by_patient_pass_both_verifiers(tmp_path):
+    play_and_verify(["linear with fixed sites", "fine and gray", "incidence"], tmp_path, cluster_col="pain")

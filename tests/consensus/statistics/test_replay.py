@@ -6,6 +6,7 @@ import json
 from collections import Counter
 from dataclasses import replace
 from functools import partial
+from itertools import cycle
 from pathlib import Path
 from random import Random
 
@@ -99,7 +100,7 @@ def test_the_golden_sums_have_every_step():
     assert {step for own in steps for step in own} == {
         *("filters", "counts", "values", "life", "split", "hazard", "first", "start", "gradient", "matrix"),
         *("mixed", "closing", "between", "propensity-first", "propensity-gradient", "propensity-matrix"),
-        *("cross", "propensity-cross"),
+        *("cross", "propensity-cross", "parts", "fates"),
     }
     assert any(own.count("closing") > 1 for own in steps)
 
@@ -130,7 +131,7 @@ def stretched(plan):
         replace(
             fit,
             outcome=fit.outcome if fit.family == "poisson" else wide(fit.outcome),
-            terms=(*fit.terms[: fit.has_intercept], *map(wide, fit.slopes, (LARGEST - 1, -LARGEST))),
+            terms=(*fit.terms[: fit.has_intercept], *map(wide, fit.slopes, cycle((LARGEST - 1, -LARGEST)))),
             offset=wide(fit.offset),
             weights=wide(fit.weights, 0),
         )

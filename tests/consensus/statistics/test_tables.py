@@ -64,12 +64,12 @@ def test_moments_are_the_pooled_ones_and_quartiles_near_them(frame, described, p
     assert [*map(float, column["quartiles"][-1])] == pytest.approx(quartiles, rel=tolerance)
 
 
-def test_small_cells_and_groups_are_counted_exactly_in_one_sum(frame):
+def test_small_cells_and_groups_are_counted_exactly(frame):
     described = run_of(frame, TABLE_ONE | {"columns": ["flag", "grade"]})
     flag, grade = described.tables[0]["columns"]
     grouped = frame.dropna(subset="arm")
     assert grade["counts"][-1] == grouped.grade.value_counts().sort_index().tolist()
-    assert (flag["counts"][-1][-1], len(described.history)) == (grouped.flag.sum(), 2)
+    assert flag["counts"][-1][-1] == grouped.flag.sum()
     few = frame[(frame.arm != "b") | (frame.groupby("arm").cumcount() < 4)]
     assert run_of(few, CURVES).tables[0]["at_risk"][1][0] == 4
 

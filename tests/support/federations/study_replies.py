@@ -81,6 +81,22 @@ METHODS = {
     "cox with a common baseline and weights": _COX
     | {"baseline": "common", "weights_col": "years", "cov_type": "HC0", "ph_test": "km"},
 }
+_CURVES = {"kind": "kaplan_meier", "time": "days", "event": "dead", "by": "arm", "times": [10]}
+_INCIDENCE = _CURVES | {"kind": "cumulative_incidence", "competing": "ill"}
+METHODS_9 = {
+    "searched quartiles": {"kind": "describe", "columns": ["level", "years"], "by": "arm"},
+    "incidence": _INCIDENCE,
+    "incidence with weights": _INCIDENCE | {"weights_col": "years", "by": "rare"},
+    "curves with a propensity": _CURVES | {"propensity": "arm ~ age"},
+    "fine and gray": _COX | {"competing": "ill"},
+    "cox with a spline": _COX | {"formula": "days ~ rcs(age, [40, 60, 80]) + arm"},
+    "logistic with a separated term": _LOGISTIC | {"formula": "arm ~ age + rare"},
+    "linear with an empty reference": _LINEAR
+    | {"formula": "level ~ C(grade)", "subset": "grade + rare * 0 > 1"},
+    "random sites with an aliased term": _LINEAR
+    | {"formula": "level ~ age + spike", "site_effects": "random", "subset": "spike < 1"},
+}
+"""What only rules 9 have."""
 
 
 def sites(members: int = 5, rows: int = 300, seed: int = 0) -> pd.DataFrame:
@@ -113,7 +129,7 @@ def sites(members: int = 5, rows: int = 300, seed: int = 0) -> pd.DataFrame:
 
 def plan_of_methods(names: Iterable[str], **controls) -> AnalysisPlan:
     """Return the plan of these METHODS."""
-    return make_plan([{"name": name, **METHODS[name]} for name in names], COLUMNS, **controls)
+    return make_plan([{"name": name, **(METHODS | METHODS_9)[name]} for name in names], COLUMNS, **controls)
 
 
 def outline(table: Mapping) -> dict:

@@ -35,14 +35,15 @@ SURVIVAL, INTERVAL, MEDIAN = 0.01, 0.015, 0.12
 LOG_RANK = {"logrank": 0.1, "stratified_logrank": EXACT}
 PH_TEST = {"identity": 0.01, "km": 0.05, "common": 0.15}
 """Like those of the log-rank tests, these limits are of the statistic's root."""
-QUARTILE, TRIPLED_QUARTILE = 0.15, 0.3
+QUARTILE = 0.01
+"""As a share of the value."""
 SHARE = 0.01
 """Of Q, I², tau², the random-effects estimate, the dispersion and a random intercept's SD."""
 SITE_SD, BALANCE = 0.002, 0.005
 FEWEST_AT_RISK, FEWEST_FOR_RANDOM_EFFECTS = 10, 5
 
 Answer = Mapping[str, Any]
-Result = lf.Description | lf.SurvivalCurves | lf.RegressionResult
+Result = lf.Description | lf.SurvivalCurves | lf.CumulativeIncidence | lf.RegressionResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,14 +84,15 @@ def analyse(case: Case, rows: pd.DataFrame) -> Result:
     for name in case.spans if case.is_tripled else ():
         low = floor(rows[name].min()) if case.method == "describe" else 0
         columns[name] = {"range": [low, low + ceil(3 * (rows[name].max() - low))]}
-    study = lf.simulate_statistics(rows, member_col="site", columns=columns or None)
+    study = lf.simulate_statistics(rows, member_col="site", columns=columns or None, **case.controls)
     return getattr(study, case.method)(**case.arguments)
 
 
 def deviations(case: Case, result: Result, answer: Answer) -> Iterator[Deviation]:
     """Yield every error of a result beside its limit."""
     yield Deviation("rows", "", abs(result.nobs - answer["nobs"]), 0)
-    yield from {"describe": _table_one, "kaplan_meier": _curves}.get(case.method, _fit)(case, result, answer)
+    compare = {"describe": _table_one, "kaplan_meier": _curves}.get(case.method, _fit)
+    yield from (_adjusted if "adjusted" in answer else compare)(case, result, answer)
     if "flow" in answer:
         yield from _flow(result.flow, answer["flow"])
 
@@ -118,6 +120,10 @@ def exact_curve(steps: Answer, times: Iterable[float]) -> pd.DataFrame:
 
 def _plain(name: object) -> str:
     return re.sub(r"(?<=\d)\.0(?=\]|$)", "", str(name))
+
+
+def _as_c(term: str) -> str:
+    return term.replace("factor(", "C(")
 
 
 def _by(table: pd.DataFrame, column: str) -> dict[str, pd.DataFrame]:
@@ -161,7 +167,6 @@ def _test(quantity: str, place: str, ours: Answer, theirs: Answer, limit: float)
 def _table_one(case: Case, result: lf.Description, answer: Answer) -> Iterator[Deviation]:
     columns = _by(result.table, "column")
     yield _names("columns", columns, answer["columns"])
-    usual = TRIPLED_QUARTILE if case.is_tripled else QUARTILE
     for column in (name for name in answer["columns"] if name in columns):
         groups, theirs = _by(columns[column], "group"), answer["columns"][column]
         yield _names("groups", groups, theirs["groups"])
@@ -173,7 +178,7 @@ def _table_one(case: Case, result: lf.Description, answer: Answer) -> Iterator[D
             if "levels" in wanted:
                 yield from _levels(place, _records(shown, "level"), wanted["levels"])
             else:
-                yield from _numbers(place, shown.iloc[0], wanted, None if column in case.scores else usual)
+                yield from _numbers(place, shown.iloc[0], wanted, None if column in case.scores else QUARTILE)
         if "smd" in theirs and "all" in groups:
             yield Deviation(
                 "SMD", column, (groups["all"]["smd"] - theirs["smd"]).abs().max(skipna=False), EXACT
@@ -198,7 +203,7 @@ def _numbers(place: str, row: pd.Series, wanted: Answer, limit: float | None) ->
         if limit is None:
             yield Deviation("quartile of a score", f"{place}, {name}", error, EXACT)
         else:
-            yield Deviation("quartile in SDs", f"{place}, {name}", error / wanted["sd"], limit)
+            yield Deviation("quartile", f"{place}, {name}", _share(row[name], wanted[name], EXACT), limit)
 
 
 # Curves
@@ -263,6 +268,25 @@ def _medians(group: str, ours: Answer, wanted: Answer) -> Iterator[Deviation]:
             yield Deviation(quantity, f"{group}, {name}", _share(ours[name], theirs), MEDIAN)
 
 
+def _adjusted(case: Case, result: lf.SurvivalCurves, answer: Answer) -> Iterator[Deviation]:
+    """Yield the errors of curves with weights or a competing event, in the share without the event."""
+    shown = result.at_times
+    if case.method == "cumulative_incidence":
+        shown = shown.assign(
+            survival=1 - shown["incidence"], lower=1 - shown["upper"], upper=1 - shown["lower"]
+        )
+    groups = _by(shown, "group")
+    yield _names("groups", groups, answer["adjusted"])
+    for group in (name for name in answer["adjusted"] if name in groups):
+        ours, exact = groups[group].reset_index(), pd.DataFrame(answer["adjusted"][group], dtype=float)
+        error = (ours["at_risk"] - exact["at_risk"]).abs().max(skipna=False)
+        yield Deviation("at risk at asked times", group, error, 0)
+        free, counts = exact["free"], exact["at_risk"] >= FEWEST_AT_RISK
+        power = np.exp(ndtri(0.975) * exact["se"] / free / -np.log(free))
+        exact = exact.assign(survival=free, lower=free**power, upper=free ** (1 / power))
+        yield from _estimates("at asked times", group, ours[counts], exact[counts])
+
+
 def _ten_at_risk_until(wanted: Answer) -> float:
     return -inf if wanted["ten_at_risk_until"] is None else wanted["ten_at_risk_until"]
 
@@ -273,8 +297,12 @@ def _ten_at_risk_until(wanted: Answer) -> float:
 def _fit(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[Deviation]:
     is_common = case.arguments.get("baseline") == "common"
     in_ses, share = APPROXIMATE_FIT if is_common or "propensity" in case.arguments else EXACT_FIT
-    params, bse = result.params.rename(_plain), result.bse.rename(_plain)
-    yield _names("terms", params.index, answer["params"])
+    params, bse = (own.rename(_plain).rename(_as_c) for own in (result.params, result.bse))
+    yield _names("terms without an estimate", params.index[params.isna()], answer.get("not_estimable", ()))
+    if "spline_tests" in answer:
+        yield from _spline(result, answer)
+    else:
+        yield _names("terms", params.dropna().index, answer["params"])
     yield Deviation("no convergence", "", int(not result.converged), 0)
     for term in (name for name in answer["params"] if name in params):
         se = answer["bse"][term]
@@ -291,6 +319,19 @@ def _fit(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[De
         yield from _ph_test(_records(result.ph_test, "term"), answer["ph_test"], limit)
     if "balance" in answer:
         yield from _balance(_records(result.balance, "term"), answer["balance"])
+
+
+def _spline(result: lf.RegressionResult, answer: Answer) -> Iterator[Deviation]:
+    """Yield the errors of what does not depend on the spline's basis."""
+    tests, curve = _records(result.spline_tests, "test"), result.spline_curves.set_index("value")
+    for name, wanted in answer["spline_tests"].items():
+        yield from _test("a spline's test", name, tests[name], wanted, EXACT_FIT[0])
+    for wanted in pd.DataFrame(answer["spline_curve"]).itertuples():
+        ours, place = curve.loc[wanted.value], f"spline at {wanted.value:g}"
+        yield Deviation(
+            "coefficient in SEs", place, abs(ours["coef"] - wanted.coef) / wanted.se, EXACT_FIT[0]
+        )
+        yield Deviation("SE", place, _share(ours["se"], wanted.se), EXACT_FIT[1])
 
 
 def _heterogeneity(rows: Answer, wanted: Answer) -> Iterator[Deviation]:

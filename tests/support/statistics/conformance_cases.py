@@ -8,6 +8,7 @@ survival's lung (cancer) and cgd are kept for independent checks, and stay out o
 
 from __future__ import annotations
 
+import os
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -24,15 +25,17 @@ YEAR = 365.25
 class Case:
     """A call of a study's `method`, and the statements `r` that give R's answer.
 
-    `derived` are the study's derived columns, and `scores` the columns whose quartiles must be exact. A case
-    with `spans` has a twin that `is_tripled`: its codebook gives these columns three times their range.
+    `derived` are entries of the study's codebook, `controls` its further arguments, and `scores` the columns
+    whose quartiles must be exact. A case with `spans` has a twin that `is_tripled`: its codebook gives these
+    columns three times their range.
     """
 
     name: str
     method: str
     arguments: Mapping[str, Any]
     r: str = ""
-    derived: Mapping[str, str] = field(default_factory=dict)
+    derived: Mapping[str, Any] = field(default_factory=dict)
+    controls: Mapping[str, Any] = field(default_factory=dict)
     scores: tuple[str, ...] = ()
     spans: tuple[str, ...] = ()
     is_tripled: bool = False
@@ -60,7 +63,7 @@ class Case:
 
 
 def _case(name: str, method: str, **keys: Any) -> Case:
-    own = {key: keys.pop(key) for key in ("r", "derived", "scores", "spans") if key in keys}
+    own = {key: keys.pop(key) for key in ("r", "derived", "controls", "scores", "spans") if key in keys}
     return Case(name, method, keys, **own)
 
 
@@ -70,6 +73,10 @@ def describe(name: str, columns: str, **keys: Any) -> Case:
 
 def curves(name: str, time: str, event: str, **keys: Any) -> Case:
     return _case(name, "kaplan_meier", time=time, event=event, **{"spans": (time,)} | keys)
+
+
+def incidence(name: str, time: str, event: str, competing: str, **keys: Any) -> Case:
+    return _case(name, "cumulative_incidence", time=time, event=event, competing=competing, **keys)
 
 
 def glm(name: str, formula: str, family: str, **keys: Any) -> Case:
@@ -231,9 +238,48 @@ def biopsy() -> pd.DataFrame:
     return rows.assign(malignant=(rows["class"] == "malignant").astype(int)).drop(columns="class")
 
 
+def mgus() -> pd.DataFrame:
+    """Monoclonal gammopathy: few progress, and most die first. Times are whole months."""
+    rows = _dealt("survival", "mgus2", 4, "age sex hgb mspike ptime pstat death", by="id")
+    return rows.assign(died=rows.death * (1 - rows.pstat))
+
+
+def marrow() -> pd.DataFrame:
+    """bmt, with relapse and death in remission apart."""
+    rows = _picked("KMsurv", "bmt", "z9", "group d3", days="t2", relapse="d2", age="z1", fab="z8")
+    return rows.assign(died=rows.d3 - rows.relapse)
+
+
+def seizures() -> pd.DataFrame:
+    """Four counts of seizures for each of 59 patients."""
+    rows = data("MASS", "epil")
+    return rows[["y", "trt", "lbase", "lage", "V4"]].assign(patient=rows.subject, site=rows.subject % 4)
+
+
+def visits() -> pd.DataFrame:
+    """Respiratory status at five visits of 111 patients in 2 centres."""
+    rows = _picked("HSAUR", "respiratory", "centre", "treatment sex age status month", patient="subject")
+    return rows.assign(good=(rows.status == "good").astype(int))
+
+
+def eyes() -> pd.DataFrame:
+    """Loss of sight in both eyes of 197 patients, of which one was treated."""
+    rows = data("survival", "retinopathy")
+    return rows[["futime", "status", "trt", "type", "risk"]].assign(patient=rows.id, site=rows.id % 3)
+
+
+def stroke() -> pd.DataFrame:
+    """The tutorial's five countries of the International Stroke Trial, from the file LEDGERFED_IST."""
+    rows = pd.read_csv(os.environ["LEDGERFED_IST"], encoding="latin-1", low_memory=False)
+    rows = rows[rows.COUNTRY.isin(["NETH", "NORW", "POLA", "SPAI", "SWED"])].assign(site=rows.COUNTRY)
+    return rows[f"site RXASP RXHEP AGE SEX RSBP RCONSC STYPE RATRIAL RDELAY {_OUTCOMES}".split()]
+
+
+_OUTCOMES = "DIED ID14 STRK14 ISC14 H14 PE14 NCB14"
 DATA: Mapping[str, Callable[[], pd.DataFrame]] = {
     **{load.__name__: load for load in (opt, indo, bmt, dnase, aids, nwtco, transplant, medpar, stays, cbpp)},
     **{load.__name__: load for load in (admissions, chile, colon, pbc, rotterdam, flchain, channing, biopsy)},
+    **{load.__name__: load for load in (mgus, marrow, seizures, visits, eyes, stroke)},
     "azpro": lambda: _picked("COUNT", "azpro", "hospital", "los procedure sex age75 admit"),
     "mmmec": lambda: _picked("mlmRev", "Mmmec", "nation", "deaths expected uvb"),
     "contraception": lambda: _picked("mlmRev", "Contraception", "district", "use livch age urban"),
@@ -1295,5 +1341,246 @@ WEIGHTED = (
     ),
 )
 
-ANALYSES = (*TABLES, *CURVES, *GLMS, *FIXED, *RANDOM, *HETEROGENEITY, *COX, *COMMON, *WEIGHTED)
+_FINE_GRAY = (
+    "subdistribution(Surv({}, factor({}, 0:2)) ~ {});"
+    " model(coxph(Surv(fgstart, fgstop, fgstatus) ~ {} + strata(site), d, weights = fgwt, cluster = row,"
+    " ties = 'breslow'))"
+).format
+_LIVERS = {"grafted": "event == 'ltx'", "gone": "event in ['death', 'withdraw']"}
+_PBC = {"grafted": "status == 1"}
+
+COMPETING = (
+    incidence(
+        "mgus-incidence",
+        "ptime",
+        "pstat",
+        "died",
+        by="sex",
+        times=[12, 60, 120, 240],
+        spans=("ptime",),
+        r="adjusted(ptime, pstat, died, sex, c(12, 60, 120, 240))",
+    ),
+    incidence(
+        "marrow-incidence",
+        "days",
+        "relapse",
+        "died",
+        by="group",
+        times=[100, 365, 730],
+        r="adjusted(days, relapse, died, group, c(100, 365, 730))",
+    ),
+    incidence(
+        "transplant-incidence-times-of-zero",
+        "futime",
+        "grafted",
+        "gone",
+        by="abo",
+        times=[30, 90, 365],
+        derived=_LIVERS,
+        r="adjusted(futime, event == 'ltx', event %in% c('death', 'withdraw'), abo, c(30, 90, 365))",
+    ),
+    incidence(
+        "pbc-incidence-iptw",
+        "years",
+        "dead",
+        "grafted",
+        by="sex",
+        times=[1, 3, 5],
+        propensity="sex ~ age + np.log(bili)",
+        derived=_PBC,
+        r="iptw(sex ~ age + log(bili), 'ATE'); adjusted(years, dead, status == 1, sex, c(1, 3, 5), w)",
+    ),
+    cox(
+        "mgus-fine-gray",
+        "ptime ~ age + sex + mspike",
+        "pstat",
+        competing="died",
+        r=_FINE_GRAY("ptime", "pstat + 2 * died", *["age + sex + mspike"] * 2),
+    ),
+    cox(
+        "marrow-fine-gray",
+        "days ~ factor(group) + fab + age",
+        "relapse",
+        competing="died",
+        r=_FINE_GRAY("days", "relapse + 2 * died", "group + fab + age", "factor(group) + fab + age"),
+    ),
+    cox(
+        "pbc-fine-gray",
+        "time ~ age + np.log(bili) + albumin",
+        "dead",
+        competing="grafted",
+        derived=_PBC,
+        r=_FINE_GRAY("time", "dead + 2 * (status == 1)", "age + bili + albumin", "age + log(bili) + albumin"),
+    ),
+)
+
+WEIGHTED_CURVES = (
+    curves(
+        "rotterdam-curves-iptw",
+        "dtime",
+        "death",
+        by="hormon",
+        times=[365, 1825, 3650],
+        propensity="hormon ~ age + meno + np.log1p(nodes)",
+        r="iptw(hormon ~ age + meno + log1p(nodes), 'ATE');"
+        " adjusted(dtime, death, 0, hormon, c(365, 1825, 3650), w)",
+    ),
+    curves(
+        "colon-curves-iptw-att",
+        "years",
+        "status",
+        by="obstruct",
+        times=[1, 2, 5],
+        propensity="obstruct ~ age + nodes + C(sex)",
+        estimand="ATT",
+        r="iptw(obstruct ~ age + nodes + factor(sex), 'ATT');"
+        " adjusted(years, status, 0, obstruct, c(1, 2, 5), w)",
+    ),
+    curves(
+        "nwtco-curves-case-cohort",
+        "years",
+        "rel",
+        by="histol",
+        times=[0.5, 1, 5],
+        weights_col="w",
+        derived={"w": "where(rel == 1, 1, 6)"},
+        subset="sampled == 1 or rel == 1",
+        r="d <- subset(d, sampled == 1 | rel == 1);"
+        " adjusted(years, rel, 0, histol, c(0.5, 1, 5), 6 - 5 * rel)",
+    ),
+)
+
+SPLINES = (
+    cox(
+        "rotterdam-spline-cox",
+        "dtime ~ rcs(age, [35, 49, 61, 77]) + nodes",
+        "death",
+        r="k <- c(35, 49, 61, 77);"
+        " with_spline(coxph(Surv(dtime, death) ~ natural(age, k) + nodes + strata(site), d), k)",
+    ),
+    glm(
+        "flchain-spline-logistic",
+        "death ~ rcs(kappa, c(0.5, 1, 1.3, 1.8, 3)) + age + sex",
+        "binomial",
+        r="k <- c(0.5, 1, 1.3, 1.8, 3);"
+        " with_spline(glm(death ~ natural(kappa, k) + age + sex, binomial, d), k)",
+    ),
+    glm(
+        "math-spline-linear",
+        "MathAch ~ rcs(SES, [-1, 0, 1]) + Sex",
+        "gaussian",
+        r="k <- c(-1, 0, 1); with_spline(glm(MathAch ~ natural(SES, k) + Sex, gaussian, d), k)",
+    ),
+)
+
+_BY_PATIENT = {"cluster_col": "patient"}
+PATIENTS = (
+    glm(
+        "seizures-by-patient",
+        "y ~ trt + lbase + lage",
+        "poisson",
+        controls=_BY_PATIENT,
+        r="model(glm(y ~ trt + lbase + lage, poisson, d), 'patient')",
+    ),
+    glm(
+        "visits-by-patient-fixed",
+        "good ~ treatment + sex + age + month",
+        "binomial",
+        site_effects="fixed",
+        controls=_BY_PATIENT,
+        r="model(glm(good ~ treatment + sex + age + month + factor(site), binomial, d), 'patient')",
+    ),
+    cox(
+        "eyes-by-patient",
+        "futime ~ trt + type + risk",
+        "status",
+        controls=_BY_PATIENT,
+        r="model(coxph(Surv(futime, status) ~ trt + type + risk + strata(site), d, cluster = patient))",
+    ),
+)
+
+NOT_ESTIMABLE = (
+    glm(
+        "aids-separated-level",
+        "dead ~ age + sex + route",
+        "binomial",
+        subset="age < 30",
+        r="keep(age < 30); estimable(model(glm(dead ~ age + sex + route, binomial, d)))",
+    ),
+    glm(
+        "indo-separated-reference",
+        "y ~ rx + risk + clinic",
+        "binomial",
+        derived={"clinic": "where(site == '4_Case', 'small', 'large')"},
+        r="derive(clinic = factor(ifelse(site == '4_Case', 'small', 'large'), c('small', 'large')));"
+        " estimable(model(glm(y ~ rx + risk + clinic, binomial, d)))",
+    ),
+    glm(
+        "ships-separated-poisson",
+        "incidents ~ factor(year) + old",
+        "poisson",
+        derived={"old": "service < 100"},
+        subset="service > 0",
+        controls={"rows_per_column": 5},
+        r="keep(service > 0); derive(old = +(service < 100));"
+        " estimable(model(glm(incidents ~ factor(year) + old, poisson, d)))",
+    ),
+    cox(
+        "colon-separated-cox",
+        "time ~ rx + age + late",
+        "status",
+        derived={"late": "time > 3000"},
+        r="derive(late = +(time > 3000));"
+        " estimable(model(coxph(Surv(time, status) ~ rx + age + late + strata(site), d, iter.max = 100)))",
+    ),
+    glm(
+        "pbc-aliased-linear",
+        "albumin ~ age + years + time + sex",
+        "gaussian",
+        r="estimable(model(glm(albumin ~ age + years + time + sex, gaussian, d)))",
+    ),
+    cox(
+        "rotterdam-aliased-cox",
+        "dtime ~ age + hormon + nodes",
+        "death",
+        r="estimable(model(coxph(Surv(dtime, death) ~ age + hormon + nodes + strata(site), d)))",
+    ),
+    glm(
+        "opt-aliased-random",
+        "Birthweight ~ Group + Age + older",
+        "gaussian",
+        site_effects="random",
+        derived={"older": "Age + 1"},
+        r="c(model(lmer(Birthweight ~ Group + Age + (1 | site), d)), list(not_estimable = I('older')))",
+    ),
+)
+
+ANALYSES = (
+    *(*TABLES, *CURVES, *GLMS, *FIXED, *RANDOM, *HETEROGENEITY, *COX, *COMMON, *WEIGHTED),
+    *(*COMPETING, *WEIGHTED_CURVES, *SPLINES, *PATIENTS, *NOT_ESTIMABLE),
+)
 CASES = {twin.label: twin for case in ANALYSES for twin in case.twins()}
+
+_SUBGROUPS = (
+    *("AGE < 75", "AGE >= 75", "RDELAY <= 12", "RDELAY > 12", "RATRIAL == 'Y'", "RATRIAL == 'N'"),
+    *("RXHEP == 'N'", "RXHEP != 'N'", "SEX == 'M'"),
+)
+
+
+def _of_stroke(name: str, outcome: str, subset: str | None = None) -> Case:
+    formula = f"{outcome} ~ RXASP + AGE + SEX + RSBP + RCONSC + STYPE"
+    in_r = f"estimable(model(glm({formula}, binomial, d)))"
+    if subset == "SEX == 'M'":  # R refuses a factor with one level
+        in_r = f"modifyList({in_r.replace(' + SEX', '')}, list(not_estimable = I('SEX[T.M]')))"
+    in_r = f"d <- d[which(with(d, {subset})), ]; " * bool(subset) + in_r
+    return glm(f"stroke-{name}", formula, "binomial", subset=subset, r=in_r)
+
+
+STROKE = {
+    case.name: case
+    for case in (
+        *(_of_stroke(outcome, outcome) for outcome in _OUTCOMES.split()),
+        *(_of_stroke(f"subgroup-{at}", "DIED", one) for at, one in enumerate(_SUBGROUPS, 1)),
+    )
+}
+"""A trial's outcomes and subgroups, with one adjustment set. No package has its rows; no test runs them."""

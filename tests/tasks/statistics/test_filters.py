@@ -48,22 +48,25 @@ def test_a_level_that_a_filter_excludes_is_no_group_and_no_term_even_if_it_is_th
         assert [*found.crosstab("arm")] == ["II", "III", "all"]
     for found in (curves, curves.release()):
         assert (found.medians.group.tolist(), found.logrank.df) == (["II", "III"], 1)
-    with pytest.raises(lf.InvalidValueError, match="'stage' has only the level 'I'; leave it out"):
+    with pytest.raises(lf.FitError, match="is constant"):
         study.glm("y ~ stage", subset="stage == 'I'")
 
 
 @pytest.mark.parametrize("other", ["III", "Ward #3"])
-def test_a_simulation_drops_a_level_without_complete_rows(other):
+def test_a_simulation_passes_over_a_level_without_complete_rows(other):
     rows = ROWS.assign(y=ROWS.y.where(ROWS.stage != "I"), stage=ROWS.stage.replace("III", other))
     fit = study_of(rows).glm("y ~ stage")
-    assert (fit.params.index.tolist(), fit.nobs) == (["Intercept", f"stage[T.{other}]"], rows.y.count())
+    assert (fit.params.dropna().index.tolist(), fit.nobs) == (
+        ["Intercept", f"stage[T.{other}]"],
+        rows.y.count(),
+    )
 
 
 def test_a_plan_names_a_level_of_its_codebook_that_has_no_complete_row():
     rows = ROWS.assign(y=ROWS.y.where(ROWS.stage != "I"), days=ROWS.days.where(ROWS.stage != "I"))
     curves = {"kind": "kaplan_meier", "time": "days", "event": "dead", "by": "stage"}
     found = shown_of(run_of([{"kind": "glm", "formula": "y ~ stage"}, curves], rows))
-    assert found["0"].problem == "there are no rows with stage = I; merge levels or drop the term"
+    assert "no complete row has stage = I, so the reference is II" in found["0"].notes
     assert "no row has stage = I" in found["1"].notes
 
 

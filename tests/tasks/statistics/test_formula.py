@@ -58,7 +58,7 @@ def test_a_formula_expands_into_its_terms(text, terms):
         ("y ~ I(x**4)", "'4' at character 10; I takes only x**2 and x**3"),
         ("y ~ np.exp(x)", "'np.exp' at character 5; a formula has names"),
         ("y ~ np.log(x + 1)", "np.log takes one column"),
-        ("y ~ blood.pressure", 'Q("the name")'),
+        ("y ~ .pressure", 'Q("the name")'),
         ("y ~ blood pressure", 'Q("the name")'),
         ("y ~ C(a, Sum)", 'C(arm, Treatment("b")), or put it first among the levels'),
         ("y ~ x + x:a", "has x:a without a; write x*a"),

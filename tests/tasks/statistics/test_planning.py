@@ -94,7 +94,10 @@ def test_guards_cover_what_a_matrix_would_open():
 @pytest.mark.parametrize(
     ("analysis", "said"),
     [
-        ({"kind": "anova"}, "the kind 'anova'; set kind to one of describe, kaplan_meier, glm, cox"),
+        (
+            {"kind": "anova"},
+            "the kind 'anova'; set kind to one of describe, kaplan_meier, cumulative_incidence, glm",
+        ),
         (TABLE | {"group": "arm"}, "no setting 'group'; it takes name, kind, columns, by"),
         (TABLE | {"columns": ["Age"]}, "write 'age' if that is meant, or add under [columns]: Age = {range"),
         (TABLE | {"by": "dead"}, "'dead' makes the groups, whose sizes are shown; leave it out of columns"),

@@ -245,8 +245,8 @@ def test_table_one_has_the_counts_and_sums_of_pandas():
     assert smokers == pd.crosstab(frame["arm"], frame["smokes"]).to_numpy().ravel().tolist()
 
     cells = [2, *[0] * 4, *[1] * 28, 0, 1, 0, 0]
-    sizes, ages, first, second, smokers, off_grids = answer("counts", cells, scale=1)
-    assert (sizes, off_grids) == ([*map(len, groups), 3], [0, 0, 0])
+    sizes, ages, first, second, smokers, has_values = answer("counts", cells, scale=1)
+    assert (sizes, has_values) == ([*map(len, groups), 3], [1, 1, 1, 1, len(frame) - 3])
     columns = [group["age"] for group in groups]
     assert ages == [cell.sum() for age in columns for cell in (age < 30, age >= 30, age.isna())]
     assert (first, second) == tuple([((age - 18) ** power).sum() for age in columns] for power in (1, 2))
@@ -283,5 +283,5 @@ def test_a_life_table_counts_the_inside_and_the_end_of_each_cell_apart():
     frame = pd.DataFrame({"days": days, "dead": dead})
     _, answer = site(frame, {"kind": "kaplan_meier", "time": "days", "event": "dead"})
     fates, left_out, *_ = answer("life", [-1e-6, 0, 0, 10, 10, 40], scale=10**6)
-    assert (fates, left_out) == ([0, 0, 1, 0, 0, 2, 1, 1, 1, 2, 1, 0], [2])
+    assert (fates, left_out) == ([0, 0, 1, 0, 0, 2, 1, 1, 1, 2, 1, 0], [2, 1, 9])
     assert answer("split", [5, 5.5, 20, 25], scale=10**6) == [[0, 0, 0, 1] * 2]

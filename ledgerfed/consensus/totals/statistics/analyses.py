@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from ledgerfed.consensus.totals.statistics import quartile_search
+from ledgerfed.consensus.totals.statistics.adjusted_curves import MOST_ENTRIES, entry_quantities
 from ledgerfed.consensus.totals.statistics.closing import Sample, closing_sizes
 from ledgerfed.consensus.totals.statistics.curves import curve_steps
 from ledgerfed.consensus.totals.statistics.describe import describe_steps
@@ -15,6 +17,7 @@ from ledgerfed.consensus.totals.statistics.life_tables import (
     MOST_PARTS,
     SPLITS,
     Counting,
+    first_spans,
 )
 from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
 from ledgerfed.consensus.totals.statistics.survival import survival_steps
@@ -25,6 +28,7 @@ from ledgerfed.protocol.fit_methods import COMMON, RANDOM
 from ledgerfed.protocol.totals import COUNT, MAX_BLOCKS, MAX_NUMBERS, REAL, Ask, Quantity
 
 _PLENTY: Final = 1 << 40
+_MOST_TURNS: Final = 4
 _SPARE: Final = 16
 """So many numbers and bounds cover the filters, and what a narrower ask has beyond the widest."""
 
@@ -41,18 +45,33 @@ def running_tables(plan: AnalysisPlan) -> list[Table]:
 
 def most_numbers(plan: AnalysisPlan) -> int:
     """Return the most integers that a member can have to send for one sum."""
-    return max(sum(one.integers for one in quantities) for quantities in _widest_sums(plan))
+    return min(MAX_NUMBERS, max(map(_integers, _widest_sums(plan))))
 
 
 def require_within_limits(plan: AnalysisPlan) -> None:
-    """Raise InvalidValueError if a sum of the plan can be larger than the scheme allows."""
-    blocks = max(sum(one.blocks for one in quantities) for quantities in _widest_sums(plan))
-    for what, needed, limit in (("numbers", most_numbers(plan), MAX_NUMBERS), ("bounds", blocks, MAX_BLOCKS)):
-        if needed > limit:
-            raise InvalidValueError(
-                f"the plan needs {needed:,} {what} in one sum, and at most {limit:,} fit; "
-                "use fewer analyses, columns or groups"
-            )
+    """Raise InvalidValueError if a sum of the plan can be larger than the scheme allows.
+
+    From rules 9 on, analyses that do not fit into one sum take turns.
+    """
+    sums = _widest_sums(plan)
+    if plan.rules is not None:
+        _require_fit("side by side", _integers(sums[0]), _MOST_TURNS * MAX_NUMBERS)
+        sums = [_widest_sums(plan, only=at)[0] for at in range(len(plan.analyses))]
+    _require_fit("in one sum", max(map(_integers, sums)), MAX_NUMBERS)
+    blocks = max(sum(one.blocks for one in quantities) for quantities in sums)
+    _require_fit("in one sum", blocks, MAX_BLOCKS, "bounds")
+
+
+def _require_fit(where: str, needed: int, limit: int, what: str = "numbers") -> None:
+    if needed > limit:
+        raise InvalidValueError(
+            f"the plan needs {needed:,} {what} {where}, and at most {limit:,} fit; "
+            "use fewer analyses, columns or groups"
+        )
+
+
+def _integers(quantities: Sequence[Quantity]) -> int:
+    return sum(one.integers for one in quantities)
 
 
 def _filtered(plan: AnalysisPlan, analysis: Analysis, index: int) -> Steps:
@@ -73,14 +92,15 @@ def _steps(plan: AnalysisPlan, analysis: Analysis, index: int) -> Steps:
     return fit_steps(plan, analysis, index)
 
 
-def _widest_sums(plan: AnalysisPlan) -> list[list[Quantity]]:
+def _widest_sums(plan: AnalysisPlan, only: int | None = None) -> list[list[Quantity]]:
     """Return sums that none exceeds: each analysis's widest ask, or with flags the first two sums."""
-    analyses = [_steps(plan, analysis, index) for index, analysis in enumerate(plan.analyses)]
+    chosen = {at: one for at, one in enumerate(plan.analyses) if only in (None, at)}
+    analyses = [_steps(plan, analysis, index) for index, analysis in chosen.items()]
     first = [*map(next, analyses)]
     if not plan.has_flags:
         widest = (
-            max([ask.quantities, *_later(plan, analysis)], key=lambda own: sum(one.integers for one in own))
-            for ask, analysis in zip(first, plan.analyses, strict=True)
+            max([ask.quantities, *_later(plan, analysis)], key=_integers)
+            for ask, analysis in zip(first, chosen.values(), strict=True)
         )
         spare = [Quantity(COUNT, 1)] * (_SPARE * len(first))
         return [[*(one for own in widest for one in own), *spare, *salt_ask(len(first)).quantities]]
@@ -92,6 +112,12 @@ def _later(plan: AnalysisPlan, analysis: Analysis) -> Iterator[Sequence[Quantity
     """Yield the quantities of the asks that can be wider than an analysis's first."""
     if isinstance(analysis, Curves):
         yield Counting(0, plan.groups(analysis.by)).ask("split", [(0, 1)] * MOST_PARTS).quantities
+    if isinstance(analysis, Curves) and analysis.is_adjusted:
+        yield entry_quantities(analysis, MOST_ENTRIES)
+        yield Counting(0, plan.groups(analysis.by)).ask("life", first_spans(analysis.edges)).quantities
+    if isinstance(analysis, Describe) and plan.rules is not None:
+        ranks = 6 * (plan.groups(analysis.by) + 1) * sum(one.is_numeric for one in plan.described(analysis))
+        yield [Quantity(COUNT, 1 + min(ranks, quartile_search.MOST_CELLS) * quartile_search.MOST_PARTS)]
     if not isinstance(analysis, Regression):
         return
     methods, groups = analysis.methods, plan.baselines(analysis)

@@ -138,7 +138,7 @@ class Closing:
     @property
     def _freedom(self) -> int:
         analysis = self.search.analysis
-        fitted = len(analysis.terms) + self.sample.members * (analysis.methods.site_effects == FIXED)
+        fitted = self.search.rank + self.sample.members * (analysis.methods.site_effects == FIXED)
         return max(ONE, self._cases - fitted * ONE)
 
     @property
@@ -149,7 +149,7 @@ class Closing:
             return over(self.found.dispersion, self.sample.mean_weight)
         if not analysis.methods.frequencies:
             return self.found.dispersion
-        fitted = len(analysis.terms) + self.sample.members * (analysis.methods.site_effects == FIXED)
+        fitted = self.search.rank + self.sample.members * (analysis.methods.site_effects == FIXED)
         return over(self.found.dispersion * (self.sample.rows - fitted), self._freedom)
 
     def _error(self, term: int) -> int:
@@ -173,9 +173,13 @@ class Closing:
         """
         gradient, slopes = self.search.scaled(totals), range(len(totals))
         pooled = part_of(self.found.inverse, [slope + 1 for slope in slopes])
-        kept, inverse = [*slopes], pooled
+        kept = [slope for slope in slopes if slope + 1 not in self.search.dropped]
+        inverse = part_of(pooled, kept)
         if triangle is not None:
-            kept, inverse = partial_inverse(symmetric(self.search.scaled(triangle), len(totals)))
+            own, inverse = partial_inverse(
+                part_of(symmetric(self.search.scaled(triangle), len(totals)), kept)
+            )
+            kept = [kept[at] for at in own]
         shifts = applied(inverse, [gradient[slope] for slope in kept])
         return [
             {

@@ -3,8 +3,9 @@
 Rules:
 - a plan with flags first asks which cells may be opened, and merges the others. It withholds a numeric column
   with fewer than two cells;
-- means and variances are exact fractions of the totals; quartiles are interpolated within their cells,
-  unless they are those of a score (`exact_quartiles`);
+- means and variances are exact fractions of the totals. Quartiles are searched for (`quartile_search`);
+  before rules 9 they are interpolated within their cells, unless they are those of a score
+  (`exact_quartiles`);
 - each list of a table has an entry for each group, and then one for all.
 """
 
@@ -33,6 +34,7 @@ from ledgerfed.consensus.totals.statistics.figures import (
     pieces,
     table_of,
 )
+from ledgerfed.consensus.totals.statistics.quartile_search import searched_quartiles
 from ledgerfed.consensus.totals.steps import Steps
 from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, MILLION, AnalysisPlan, Describe, Variable
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
@@ -58,21 +60,27 @@ def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
     asked = [quantity for one, cell_of in merged for quantity in _quantities(one, cell_of, groups)]
     numbers = [str(number) for _, cell_of in merged for number in (len({*cell_of}), *cell_of)]
     numeric = [] if plan.has_flags else [place for place, one in enumerate(variables) if one.is_numeric]
-    asked += [Quantity(COUNT, size, isqrt(size) + 1) for size in [len(GRIDS) * len(numeric)] if size]
+    further = len(GRIDS) * len(numeric) if plan.rules is None else len(variables) + 2
+    asked += [Quantity(COUNT, further, isqrt(further) + 1)] if further else []
     reply = yield Ask(index, "counts", (Quantity(COUNT, groups + 1), *asked), tuple(numbers))
     *sizes, left_out = reply.values[0]
     totals = iter(reply.values[1:])
     columns = [_column(one, cell_of, totals, sizes) for one, cell_of in merged]
-    off_grid = next(totals, ())
-    if min(*sizes, left_out, *off_grid) < 0 or None in columns:
+    last = next(totals, ())
+    if min(*sizes, left_out, *last) < 0 or None in columns:
         return table_of(analysis, INCONSISTENT)
-    shown = [*filter(None, columns)]
-    off_grids = zip(numeric, pieces(off_grid, len(GRIDS)), strict=True)
-    scores = (Score.of(place, variables[place], shown[place]["counts"], off) for place, off in off_grids)
-    if (exact := (yield from exact_quartiles([*filter(None, scores)], index, groups))) is None:
+    shown, table = [*filter(None, columns)], table_of(analysis, DONE, rows=sum(sizes), left_out=left_out)
+    if plan.rules is None:
+        off_grids = zip(numeric, pieces(last, len(GRIDS)), strict=True)
+        scores = (Score.of(place, variables[place], shown[place]["counts"], off) for place, off in off_grids)
+        exact = yield from exact_quartiles([*filter(None, scores)], index, groups)
+    else:
+        *with_values, table["members"], table["patients"] = last
+        shown = [column | {"members": members} for column, members in zip(shown, with_values, strict=True)]
+        exact = yield from searched_quartiles({place: variables[place] for place in numeric}, shown, index)
+    if exact is None:
         return table_of(analysis, INCONSISTENT)
     shown = [column | exact.get(place, {}) for place, column in enumerate(shown)]
-    table = table_of(analysis, DONE, rows=sum(sizes), left_out=left_out)
     return table | {"groups": _and_all(sizes), "columns": shown}
 
 

@@ -1,4 +1,4 @@
-"""Exact quartiles of the columns of Table 1 that hold whole numbers, halves or tenths.
+"""Exact quartiles under rules 8, of the columns of Table 1 that hold whole numbers, halves or tenths.
 
 Rules:
 - they are of type 7 of Hyndman and Fan, as R and pandas have them;
@@ -41,7 +41,7 @@ class Score:
             return None
         step, edges = GRIDS[off_grids.index(0)], [*variable.edges[:-1], variable.edges[-1] + 1]
         spans = [(-(-start // step), -(-end // step)) for start, end in pairwise(edges)]
-        needed = sorted({_position(own, rank) for own in counts for rank in _ranks(sum(own))})
+        needed = sorted({_position(own, rank) for own in counts for rank in ranks_of_quartiles(sum(own))})
         sizes = [spans[at][1] - spans[at][0] for at in needed]
         if 0 in sizes or sum(size for size in sizes if size > 1) > MOST_VALUES:
             return None
@@ -65,13 +65,10 @@ class Score:
             if any(min(own) < 0 or sum(own) != counts[at] for at, own in within.items()):
                 return None
             ordered = []
-            for rank in _ranks(rows := sum(counts)):
+            for rank in ranks_of_quartiles(rows := sum(counts)):
                 at = _position(counts, rank)
                 ordered.append(self.values[at][_position(within[at], rank - sum(counts[:at]))])
-            shares = ((rows - 1) * quarters % 4 for quarters in (1, 2, 3))
-            pairs = zip(pieces(ordered, 2), shares, strict=False)
-            figures = [figure(4 * low + share * (high - low), 4 * MILLION) for (low, high), share in pairs]
-            found.append(figures or None)
+            found.append(between_ranks(ordered, rows))
         return found
 
 
@@ -95,7 +92,13 @@ def exact_quartiles(
     return {place: {"quartiles": own, "is_exact": True} for place, own in found.items()}
 
 
-def _ranks(rows: int) -> list[int]:
+def between_ranks(values: Sequence[int], rows: int) -> list[str] | None:
+    """Return the quartiles of so many rows, from the millionths at their `ranks_of_quartiles`."""
+    pairs = zip(pieces(values, 2), ((rows - 1) * quarters % 4 for quarters in (1, 2, 3)), strict=False)
+    return [figure(4 * low + share * (high - low), 4 * MILLION) for (low, high), share in pairs] or None
+
+
+def ranks_of_quartiles(rows: int) -> list[int]:
     """Return the two ranks, from 0, between which each quartile lies."""
     return [((rows - 1) * quarters + up) // 4 for quarters in (1, 2, 3) for up in (0, 3) if rows]
 

@@ -3,9 +3,10 @@
 1. A propensity model is fitted first, like any other; members weight their rows by it.
 2. A Cox model with a common baseline, or with a test on Kaplan-Meier times, opens a life table. A common
    baseline of weighted rows also needs its weighted events and exposures.
-3. The first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard has none, or
-   if the complete rows or the members are too few.
-4. It is solved, or climbs to the maximum (`starts`, `newton`).
+3. The first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard of the outcome
+   has none (before rules 9, any guard), or if the complete rows or the members are too few.
+4. It is solved, or climbs to the maximum (`starts`, `newton`). The table names the terms that are not
+   estimable. If a reference level has no rows, the next level that has some takes its place.
 5. The sums at the estimate follow (`closing`). The table's `influence` lets each member compute its own pull.
 6. The cells of its two-valued terms are counted, for a release (`cross_counts`).
 
@@ -16,7 +17,7 @@ end.
 
 from __future__ import annotations
 
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field, replace
 from math import isqrt
 from typing import Final
@@ -25,7 +26,9 @@ from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.closing import Closing, Sample
 from ledgerfed.consensus.totals.statistics.cross_counts import cross_counts, value_quantities
 from ledgerfed.consensus.totals.statistics.figures import (
+    DONE,
     INCONSISTENT,
+    SEPARATION,
     TOO_FEW,
     TOO_FEW_SITES,
     TOO_MANY_COLUMNS,
@@ -50,7 +53,14 @@ from ledgerfed.consensus.totals.statistics.linear import (
     widened,
 )
 from ledgerfed.consensus.totals.statistics.mixed import MixedSearch
-from ledgerfed.consensus.totals.statistics.newton import Found, Search, derivatives_of
+from ledgerfed.consensus.totals.statistics.newton import (
+    REFERENCE,
+    SEPARATED,
+    Found,
+    Search,
+    derivatives_of,
+    has_grown,
+)
 from ledgerfed.consensus.totals.statistics.starts import Finding, from_products, from_zero
 from ledgerfed.consensus.totals.statistics.user_units import UserUnits
 from ledgerfed.consensus.totals.steps import Reply, Steps
@@ -76,28 +86,38 @@ _MOST_MEMBERS: Final = 1 << 10
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
     """Ask for the sums of a regression, and return its table."""
     kind = MixedSearch if analysis.methods.site_effects == RANDOM else Search
-    fit = _Fit(plan, kind(analysis, index, plan.has_flags))
+    fit = _Fit(plan, kind(analysis, index, plan.has_flags, may_drop=plan.rules is not None))
     if plan.has_flags:
         return fit.table((yield from fit.with_flags()))
     if analysis.propensity is not None:
-        before = _Fit(plan, Search(analysis.propensity, index, has_flags=False, prefix=PROPENSITY))
-        found = yield from before.estimate()
-        if found.theta:
-            yield from before.count_cells()
-        fit.search.sums, fit.search.matrices = before.search.sums, before.search.matrices
-        fit.keys["propensity"] = before.table(found)
-        if not found.theta:
-            return fit.table(Found(found.status))
-        fit.search.context = as_numbers(found.theta)
+        before, fit.search.context = yield from propensity_steps(plan, analysis.propensity, index)
+        fit.search.sums, fit.search.matrices = before["sums"], before["matrices"]
+        fit.keys["propensity"] = before
+        if not fit.search.context:
+            return fit.table(Found(before["status"]))
     if analysis.methods.needs_life_table and (failed := (yield from fit.open_life_table())):
         return fit.table(failed)
     found = yield from fit.estimate()
     return fit.table((yield from fit.closed(found)) if found.theta else found)
 
 
+def propensity_steps(
+    plan: AnalysisPlan, model: Regression, index: int
+) -> Generator[Ask, Reply, tuple[Table, tuple[str, ...]]]:
+    """Fit a propensity model; return its table, and its coefficients as numbers of an ask if it stands."""
+    fit = _Fit(
+        plan, Search(model, index, has_flags=False, prefix=PROPENSITY, may_drop=plan.rules is not None)
+    )
+    found = yield from fit.estimate()
+    if found.theta:
+        yield from fit.count_cells()
+    return fit.table(found), as_numbers(found.theta)
+
+
 def first_quantities(plan: AnalysisPlan, analysis: Regression, nuisance: int) -> tuple[Quantity, ...]:
     """Return the quantities of `first`: a matrix, guards, members, two weights, balance, and values."""
-    sizes = len(analysis.guards) + len(analysis.cross_table) + 2, 3 + len(analysis.methods.heterogeneity)
+    cells = len(analysis.guards) + len(analysis.cross_table) + analysis.methods.by_patient
+    sizes = cells + 2, 3 + len(analysis.methods.heterogeneity)
     balance = [] if analysis.propensity is None else [2 * (3 * len(analysis.propensity.slopes) + 2)]
     return (
         *_first_matrix(analysis, nuisance),
@@ -169,11 +189,14 @@ class _Fit:
         (*cells, rows, left_out), (members, idle, capped, *estimating) = counts, sites
         if min(*counts, *sites) < 0 or not max(estimating, default=0) <= members <= _MOST_MEMBERS:
             return Found(INCONSISTENT)
+        self.keys |= {"patients": cells.pop()} if methods.by_patient else {}
         self.keys |= {"rows": rows, "left_out": left_out, "cells": cells}
         self.keys |= {"members": members, "idle": idle, "capped": capped}
         own = members * (methods.site_effects == FIXED)
-        if failed := self._too_few(cells[: len(analysis.guards)], rows, own):
+        needed = min(len(analysis.guards), analysis.outcome_guards if search.may_drop else len(cells))
+        if failed := self._too_few(cells[:needed], rows, own):
             return failed
+        search.dropped |= dict.fromkeys(_of_next_references(analysis, cells), REFERENCE)
         if (methods.site_effects == RANDOM or methods.cov_type == CLUSTER) and members < self.plan.min_sites:
             return Found(TOO_FEW_SITES)
         weight, outcomes = widened(weights)
@@ -193,6 +216,8 @@ class _Fit:
             found = yield from from_zero(search, reply, information)
         else:
             found = yield from from_products(search, reply, rows - own)
+        if found.theta and search.may_drop:
+            found = self._with_reasons(found)
         if found.theta:
             has_events = analysis.family in (BINOMIAL, COX) and analysis.guards
             self.keys |= {
@@ -200,6 +225,22 @@ class _Fit:
                 "events": cells[0] if has_events else None,
             }
             self.keys |= {"balance": [figure(one, 1 << UNIT_BITS) for one in balance]} if balance else {}
+            if self.values:
+                self.keys["means"] = [figure(total, rows << UNIT_BITS) for total in self.values[1]]
+        return found
+
+    def _with_reasons(self, found: Found) -> Found:
+        """Name the terms that are not estimable; a model, unlike a propensity, needs one slope that is."""
+        search, analysis, reasons = self.search, self.search.analysis, dict(self.search.dropped)
+        if found.earlier:
+            now, earlier = map(self._units(found).variances, (found.inverse, found.earlier))
+            reasons |= {term: SEPARATED for term, one in enumerate(now) if has_grown(one, earlier[term])}
+        if found.earlier and not search.prefix:
+            if reasons.keys() >= {*range(analysis.has_intercept, len(analysis.terms))}:
+                return Found(SEPARATION, found.term)
+            found = replace(found, status=DONE, term=None)
+        if reasons:
+            self.keys["not_estimable"] = [{"term": term, "reason": reasons[term]} for term in sorted(reasons)]
         return found
 
     def closed(self, found: Found) -> Finding:
@@ -271,6 +312,13 @@ class _Fit:
             error = max(1, isqrt(max(0, found.dispersion * found.inverse[j][j])))
             numbers += self.search.scaled([over(value, error) for value in found.inverse[j]])
         return numbers
+
+
+def _of_next_references(analysis: Regression, cells: Vector) -> Iterator[int]:
+    """Yield the terms of the first level with rows, in each category whose reference level has none."""
+    for category in analysis.categories:
+        filled = [level for level, guard in enumerate(category.guards) if cells[guard]]
+        yield from category.terms[filled[0] - 1] if filled and filled[0] else ()
 
 
 def _asking(ask: Ask) -> Generator[Ask, Reply, Reply]:

@@ -5,7 +5,7 @@ Totals have 64 places. The other 64 keep the digits of an inverse, whose entries
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from math import isqrt
 from typing import Final
 
@@ -106,6 +106,15 @@ def partial_inverse(matrix: Matrix) -> tuple[list[int], Matrix]:
     while isinstance(inverse := inverse_of(part_of(matrix, kept)), int):
         del kept[inverse]
     return kept, inverse
+
+
+def inverse_without(matrix: Matrix, dropped: Collection[int]) -> Matrix | int:
+    """Return what `inverse_of` does for the other columns, with zeros in place of the `dropped` ones."""
+    kept = [j for j in range(len(matrix)) if j not in dropped]
+    if isinstance(inverse := inverse_of(part_of(matrix, kept)), int):
+        return kept[inverse]
+    rows = {i: dict(zip(kept, row, strict=True)) for i, row in zip(kept, inverse, strict=True)}
+    return [[rows.get(i, {}).get(j, 0) for j in range(len(matrix))] for i in range(len(matrix))]
 
 
 def score_test(score: Vector, variance: Matrix) -> tuple[int, int]:

@@ -58,7 +58,7 @@ class MixedSearch(Search):
     def point_in(self, reply: Reply, theta: Vector) -> Point | int:
         width, scales = len(self.analysis.terms), self._scales(theta)
         gradient, observed = widened(reply.values[0]), symmetric(widened(reply.values[1]), len(theta))
-        of_terms = inverse_of([row[:width] for row in observed[:width]])
+        of_terms = self.inverted([row[:width] for row in observed[:width]])
         of_variances = inverse_of(symmetric(widened(reply.values[2]), len(theta) - width))
         if isinstance(of_terms, int):
             return of_terms
@@ -67,11 +67,11 @@ class MixedSearch(Search):
         between = over(max(0, theta[-1]), scales[-1])
         if self.analysis.family == GAUSSIAN:
             trace = sum(map(inner, of_terms, symmetric(widened(reply.values[3]), width)))
-            gradient[-2] += (width * ONE - times(trace, between)) // 2
+            gradient[-2] += (self.rank * ONE - times(trace, between)) // 2
             gradient[-1] += trace // 2
         inverse = _side_by_side(of_terms, of_variances)
         if between > ONE >> 32 and inner(gradient[width:], applied(of_variances, gradient[width:])) < ONE:
-            whole = inverse_of(observed)
+            whole = self.inverted(observed)
             if not isinstance(whole, int) and between + inner(whole[-1], gradient) > 0:
                 inverse = whole
         if (lacking := -between - inner(inverse[-1], gradient)) > 0:  # its Lagrange multiplier

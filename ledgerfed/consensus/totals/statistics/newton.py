@@ -6,13 +6,15 @@ Rules:
 - a sum has the matrix only if the fit is about to end, or is too far from its end for the sums that remain;
 - no stride is longer than 2 (`step_sizes`). A step that lands where the likelihood falls faster than it
   rose at the start is taken back, and tried again shorter;
-- a fit is `done` only at a matrix, and only if the step from there is too short to change that matrix.
+- a fit is `done` only at a matrix, and only if the step from there is too short to change that matrix;
+- from rules 9 on, a term that is empty or aliased is dropped: its coefficient stays 0. Under separation, the
+  fit goes on until the other coefficients stand still.
 """
 
 from __future__ import annotations
 
 from collections.abc import Generator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from math import isqrt
 from typing import Final, TypeVar
 
@@ -23,7 +25,8 @@ from ledgerfed.consensus.totals.statistics.linear import (
     Vector,
     as_numbers,
     inner,
-    inverse_of,
+    inverse_without,
+    least_pivot,
     over,
     symmetric,
     times,
@@ -33,7 +36,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
 )
 from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.steps import Reply
-from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, POISSON, Regression
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.fit_methods import COMMON
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
 
@@ -42,6 +45,8 @@ STEPS: Final = 19
 STEPS_WITH_FLAGS: Final = 7
 HELD_AT: Final = 16
 """Members hold a Poisson mean at so many times the largest outcome, and say so."""
+EMPTY, REFERENCE, ALIASED, SEPARATED = "empty", "reference", "aliased", "separated"
+"""Why a term has no estimate."""
 _LONGEST_STRIDE: Final = 2 * ONE
 _LARGEST: Final = ONE << 32
 """No honest coefficient comes near it."""
@@ -52,7 +57,8 @@ _Result = TypeVar("_Result")
 class Found:
     """How a fit ended; `term` is the one to which a failure is due.
 
-    If it stands, the covariance of `theta` is `dispersion` times `inverse`.
+    If it stands, the covariance of `theta` is `dispersion` times `inverse`. Under separation, that has grown
+    from the `earlier` one.
     """
 
     status: str
@@ -61,6 +67,7 @@ class Found:
     inverse: Matrix = ()
     dispersion: int = ONE
     events: int | None = None
+    earlier: Matrix = ()
 
 
 @dataclass(slots=True)
@@ -69,7 +76,7 @@ class Search:
 
     The numbers of each ask begin with the `context`, and its step with the `prefix`. `first` counts the sums
     up to the first matrix. The coefficients begin with `nuisance` bins of a baseline. `scale` takes weighted
-    totals to a mean weight of 1.
+    totals to a mean weight of 1. One that `may_drop` terms notes why it has `dropped` each, by position.
     """
 
     analysis: Regression
@@ -82,6 +89,29 @@ class Search:
     context: tuple[str, ...] = ()
     nuisance: int = 0
     scale: int = ONE
+    may_drop: bool = False
+    dropped: dict[int, str] = field(default_factory=dict)
+
+    @property
+    def rank(self) -> int:
+        """The number of terms that are fitted."""
+        return len(self.analysis.terms) - len(self.dropped)
+
+    def inverted(self, matrix: Matrix) -> Matrix | int:
+        """Return the inverse without the dropped terms, or a coefficient that the others explain."""
+        return inverse_without(matrix, [self.nuisance + term for term in self.dropped])
+
+    def drop_aliased(self, matrix: Matrix) -> int | None:
+        """Drop the slopes that the first matrix cannot fit; return a coefficient that ends the fit."""
+        slopes = range(self.analysis.has_intercept, len(self.analysis.terms))
+        for term in slopes if self.may_drop else ():
+            if matrix[self.nuisance + term][self.nuisance + term] <= least_pivot(0):
+                self.dropped.setdefault(term, EMPTY)
+        while isinstance(explained := self.inverted(matrix), int):
+            if not self.may_drop or explained - self.nuisance not in slopes:
+                return explained
+            self.dropped[explained - self.nuisance] = ALIASED
+        return self.nuisance + slopes[0] if slopes and len(self.dropped) == len(slopes) else None
 
     @property
     def taken(self) -> int:
@@ -138,7 +168,7 @@ class Search:
 
     def point_in(self, reply: Reply, theta: Vector) -> Point | int:
         """Return the point of a reply with a matrix, or a term that the others explain there."""
-        inverse = inverse_of(self.matrix_in(reply))
+        inverse = self.inverted(self.matrix_in(reply))
         if isinstance(inverse, int):
             return inverse
         was_held = can_be_held(self.analysis) and bool(reply.values[2][0])
@@ -151,24 +181,35 @@ class Search:
     def climb(self, point: Point, units: Units) -> Generator[Ask, Reply, Found]:
         """Step from a first point until the fit ends."""
         exact_before: Step | None = None
+        earlier: Matrix = ()
         has_turned = False
         while True:
             step = units.step_from(point)
             is_exact = point.is_exact and self.taken > 0
             if is_exact and self.is_done(step):
                 return Found(DONE, theta=_moved(point.theta, step.change), inverse=point.inverse)
-            if is_exact and exact_before is not None and step.runs_off(exact_before):
+            if is_exact and exact_before is not None and self.may_drop:
+                if step.creeps(exact_before) and self._has_grown(point.inverse, earlier):
+                    theta = _moved(point.theta, step.change)
+                    return Found(SEPARATION, step.term, theta, point.inverse, earlier=earlier)
+            elif is_exact and exact_before is not None and step.runs_off(exact_before):
                 if not self.prefix:
                     return Found(SEPARATION, step.term)
                 if step.decrement < ONE >> 8:  # a propensity's weights have a limit all the same
                     return Found(SEPARATION, step.term, _moved(point.theta, step.change), point.inverse)
             if not self.left:
                 return _last(point, step, has_turned=has_turned)
-            exact_before = step if is_exact else None
+            exact_before, earlier = step if is_exact else None, point.inverse
             after = yield from self._advance(point, step)
             if isinstance(after, int):
                 return Found(NO_CONVERGENCE, after)
             point, has_turned = after, inner(after.gradient, step.change) < 0
+
+    def _has_grown(self, inverse: Matrix, earlier: Matrix) -> bool:
+        terms = range(self.nuisance, self.nuisance + len(self.analysis.terms))
+        return self.analysis.family != GAUSSIAN and any(
+            has_grown(inverse[j][j], earlier[j][j]) for j in terms
+        )
 
     def _advance(self, point: Point, step: Step) -> Generator[Ask, Reply, Point | int]:
         """Return the next point, or the term for which there is none."""
@@ -203,6 +244,11 @@ class Search:
         is_far = self.taken > 0 and step.stride > 2 * ONE >> self.taken
         is_late = self.left <= 2 or (self.left == 3 and step.decrement > ONE >> 2)
         return step.is_nearly_last or is_far or is_late
+
+
+def has_grown(variance: int, earlier: int) -> bool:
+    """Return whether a variance grows as that of an infinite coefficient does: by the factor e in a step."""
+    return 2 * variance > 3 * earlier
 
 
 def is_plausible(theta: Vector) -> bool:

@@ -20,7 +20,6 @@ from ledgerfed.consensus.totals.statistics.linear import (
     Vector,
     applied,
     inner,
-    inverse_of,
     least_pivot,
     symmetric,
     times,
@@ -42,9 +41,10 @@ def from_zero(search: Search, reply: Reply, weight: int) -> Finding:
     if weight < 1:
         return Found(INCONSISTENT)
     matrix = search.matrix_in(reply)
+    if (explained := search.drop_aliased(matrix)) is not None:
+        return Found(COLLINEAR, explained)
     point = search.point_in(reply, [0] * len(matrix))
-    if isinstance(point, int):
-        return Found(COLLINEAR, point)
+    assert isinstance(point, Point)
     variances = [row[j] * ONE // weight for j, row in enumerate(matrix)]
     return (yield from search.climb(point, Units.of(search.analysis.terms, variances, point, weight)))
 
@@ -54,11 +54,12 @@ def from_products(search: Search, reply: Reply, rows: int) -> Finding:
     analysis, width = search.analysis, len(search.analysis.terms)
     *of_terms, (*with_outcome, squares) = symmetric(search.totals(reply, 0), width + 1)
     products = [row[:width] for row in of_terms]
-    inverse = inverse_of(products)
-    if isinstance(inverse, int):
-        return Found(COLLINEAR, inverse)
+    if (explained := search.drop_aliased(products)) is not None:
+        return Found(COLLINEAR, explained)
+    inverse = search.inverted(products)
+    assert not isinstance(inverse, int)
     if analysis.family == GAUSSIAN:
-        found = _least_squares(inverse, with_outcome, squares, rows)
+        found = _least_squares(inverse, with_outcome, squares, rows - search.rank)
         if not (isinstance(search, MixedSearch) and found.theta):
             return found
         search.weight, still = rows * ONE, [0] * (width + 2)
@@ -111,12 +112,12 @@ def _climb_from(search: Search, theta: Vector, units: Units) -> Finding:
     return Found(NO_CONVERGENCE, point) if isinstance(point, int) else (yield from search.climb(point, units))
 
 
-def _least_squares(inverse: Matrix, with_outcome: Vector, squares: int, rows: int) -> Found:
+def _least_squares(inverse: Matrix, with_outcome: Vector, squares: int, freedom: int) -> Found:
     theta = applied(inverse, with_outcome)
     residual = squares - inner(theta, with_outcome)
     if residual <= least_pivot(squares):
         return Found(COLLINEAR, len(theta))  # the terms explain the outcome itself
-    return Found(DONE, theta=theta, inverse=inverse, dispersion=residual // (rows - len(theta)))
+    return Found(DONE, theta=theta, inverse=inverse, dispersion=residual // freedom)
 
 
 def _variances(products: Matrix, rows: int) -> list[int]:
@@ -141,7 +142,7 @@ def _start_at_the_outcomes(search: Search, added: int) -> Generator[Ask, Reply, 
     right = Quantity(REAL, width, min(2 * largest * reach * (isqrt(width) + 1), 1 << 52))
     left = Quantity(REAL, triangle_size(width), 2 * largest * width)
     reply = yield from search.ask("start", right, left, at=[min(added, largest * ONE)], has_matrix=True)
-    inverse = inverse_of(search.matrix_in(reply))
+    inverse = search.inverted(search.matrix_in(reply))
     return inverse if isinstance(inverse, int) else applied(inverse, search.totals(reply, 0))
 
 

@@ -69,6 +69,10 @@ class Step:
         is_short = self.move < ONE >> 3 and self.decrement < ONE
         return is_short or (self.stride < ONE >> 3 and self.decrement < ONE >> 6)
 
+    def creeps(self, before: Step) -> bool:
+        """Return whether it gains next to nothing, and not much less than the step before."""
+        return self.decrement < ONE >> 8 and before.decrement < 8 * self.decrement
+
     def runs_off(self, before: Step) -> bool:
         """Return whether both are long and gain little, as steps towards an infinite coefficient do.
 

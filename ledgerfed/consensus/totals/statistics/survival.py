@@ -13,7 +13,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
+from ledgerfed.consensus.totals.statistics.adjusted_curves import block_steps
 from ledgerfed.consensus.totals.statistics.figures import DONE, INCONSISTENT, Table, figure, table_of
+from ledgerfed.consensus.totals.statistics.fits import propensity_steps
 from ledgerfed.consensus.totals.statistics.life_tables import Cell, Counting, at_risk, first_spans
 from ledgerfed.consensus.totals.statistics.linear import (
     ONE,
@@ -42,24 +44,42 @@ class _Block:
 
 
 def survival_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
-    """Ask for `life` and then for each `split`, and return the table."""
+    """Ask for a propensity, for `life`, each `split` and the `fates`, as far as needed; return the table."""
     groups, spans = plan.groups(analysis.by), first_spans(analysis.edges)
-    counting = Counting(index, groups)
-    by_member = Quantity(REAL, groups, 2), Quantity(REAL, triangle_size(groups))
-    reply = yield counting.ask("life", spans, Quantity(COUNT, 1), *by_member)
-    _, (left_out,), excess, variance = reply.values
-    cells = None if left_out < 0 else (yield from counting.refined(counting.cells_in(reply, spans)))
+    keys: Table = {}
+    context: tuple[str, ...] = ()
+    if analysis.propensity is not None:
+        keys["propensity"], context = yield from propensity_steps(plan, analysis.propensity, index)
+        if not context:
+            return table_of(analysis, keys["propensity"]["status"]) | keys
+    counting, names = (
+        Counting(index, groups),
+        ("left_out", *("members", "patients") * (plan.rules is not None)),
+    )
+    by_member = (
+        () if analysis.is_adjusted else (Quantity(REAL, groups, 2), Quantity(REAL, triangle_size(groups)))
+    )
+    reply = yield counting.ask("life", spans, Quantity(COUNT, len(names), (len(names) + 1) // 2), *by_member)
+    _, counts, *within = reply.values
+    cells = None if min(counts) < 0 else (yield from counting.refined(counting.cells_in(reply, spans)))
     if cells is None:
-        return table_of(analysis, INCONSISTENT)
+        return table_of(analysis, INCONSISTENT) | keys
     blocks = [*_blocks(cells)]
+    if not analysis.is_adjusted:
+        keys |= _test(*_log_rank(blocks))
+        keys["stratified"] = _test(widened(within[0]), symmetric(widened(within[1]), groups))
+    elif (further := (yield from block_steps(analysis, cells, index, context))) is None:
+        return table_of(analysis, INCONSISTENT) | keys
+    else:
+        keys |= further
     curves = [_curve(blocks, group, analysis.edges) for group in range(groups)]
     edges = [figure(edge, MILLION) for edge in analysis.edges]
     return (
-        table_of(analysis, DONE, rows=sum(blocks[0].at_risk), left_out=left_out)
+        table_of(analysis, DONE, rows=sum(blocks[0].at_risk))
+        | dict(zip(names, counts, strict=True))
         | {"common": edges, "edges": [edges] * groups, "beyond": [0] * groups}
         | {key: [curve[key] for curve in curves] for key in curves[0]}
-        | _test(*_log_rank(blocks))
-        | {"stratified": _test(widened(excess), symmetric(widened(variance), groups))}
+        | keys
     )
 
 

@@ -56,6 +56,10 @@ class UserUnits:
             )
         return found
 
+    def variances(self, inverse: Matrix) -> list[int]:
+        """Return the terms' variances, each times a factor of its own."""
+        return [dot(one.weights, [dot(one.weights, column) for column in inverse]) for one in self._rows]
+
     def slope(self, term: int, value: int) -> str:
         """Return a value of a slope's coefficient."""
         one = self._rows[term]

@@ -6,7 +6,7 @@ benchmarks/statistics/statistics_conformance.py prints the errors of the same ca
 import pandas as pd
 import pytest
 from support.statistics.conformance import R_ANSWERS, exact_curve, misses, r_answers
-from support.statistics.conformance_cases import ANALYSES, CASES, CURVES, rows_of
+from support.statistics.conformance_cases import ANALYSES, CASES, CURVES, STROKE, rows_of
 
 QUICK = {
     "opt-table-scores",
@@ -46,6 +46,13 @@ IN_CI = {
     "channing-common-entry-tripled",
     "colon-iptw-cox",
     "rotterdam-iptw-common",
+    "marrow-incidence",
+    "mgus-fine-gray",
+    "colon-curves-iptw-att",
+    "rotterdam-spline-cox",
+    "eyes-by-patient",
+    "indo-separated-reference",
+    "colon-separated-cox",
 }
 
 
@@ -63,7 +70,8 @@ def test_an_analysis_agrees_with_r(case):
 
 def test_r_has_answered_the_cases_as_they_stand():
     answered = [(name, answer["checksum"]) for name, answer in r_answers().items()]
-    assert answered == [(case.name, case.checksum) for case in ANALYSES], "run scripts/statistics_answers.py"
+    asked = [(case.name, case.checksum) for case in (*ANALYSES, *STROKE.values())]
+    assert answered == asked, "run scripts/statistics_answers.py"
     assert R_ANSWERS.stat().st_size < 300_000
 
 

@@ -1,0 +1,40 @@
+"""What a propensity model did to the rows of a regression or of curves, in notes.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ledgerfed.audit.results.study_parts import Counter, exactly
+from ledgerfed.audit.results.study_words import Table
+from ledgerfed.protocol.fit_methods import LARGEST_PROPENSITY_WEIGHT
+
+
+def rows_in_words(shown: Counter, count: int) -> str:
+    """Return a number of rows as it may be shown."""
+    found = shown(count)
+    return "a few rows" if found is None else f"{'about ' * (shown is not exactly)}{found:,} rows"
+
+
+def on_capped(table: Table, shown: Counter) -> Iterator[str]:
+    """Yield a note if rows have the largest weight in place of a larger one."""
+    if table["capped"]:
+        yield (
+            f"{rows_in_words(shown, table['capped'])} would weigh more than {LARGEST_PROPENSITY_WEIGHT:,}, "
+            "and have that weight: the groups hardly overlap there; narrow the subset"
+        )
+
+
+def on_propensity(table: Table, shown: Counter) -> Iterator[str]:
+    """Yield a note if there is a propensity model that has no finite maximum, or has not reached it."""
+    status = table["propensity"]["status"] if "propensity" in table else "done"
+    if status == "separation":
+        term = table["propensity"]["about"] if shown is exactly else "a term"
+        yield (
+            f"{term} predicts the treatment perfectly, so some rows have no "
+            "counterpart in the other group; merge its levels, or narrow the subset"
+        )
+    elif status != "done":
+        yield "the propensity model has not fully converged, so the weights are rough"

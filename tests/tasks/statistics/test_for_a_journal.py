@@ -1,0 +1,75 @@
+"""Released tables and figures can go into a paper as they are."""
+
+import re
+
+import numpy as np
+import pandas as pd
+import pytest
+from support.statistics.method_studies import cohort, study_of
+
+import ledgerfed as lf
+
+ROWS = cohort(2, 100)
+WORDS = {
+    "age": {"range": [18, 100], "label": "age at entry", "unit": "years"},
+    "days": {"range": [0, 20], "label": "time since entry", "unit": "days"},
+    "arm": {"levels": ["control", "treated"], "label": "treatment"},
+}
+
+
+def test_the_quartiles_of_a_skewed_column_with_a_generous_range_keep_three_digits():
+    rows = ROWS.assign(alt=np.random.default_rng(0).lognormal(3.4, 1.5, len(ROWS)))
+    table = study_of(rows, columns={"alt": {"range": [0, 20_000]}}).describe(["alt"])
+    for result, share in ((table, 1e-3), (table.release(), 6e-3)):
+        shown = result.table[["q25", "median", "q75"]].iloc[0].tolist()
+        assert shown == pytest.approx(rows.alt.quantile([0.25, 0.5, 0.75]).tolist(), rel=share)
+
+
+def test_no_hundred_per_cent_stands_beside_a_redacted_cell():
+    rows = ROWS.assign(embolism=(ROWS.index < 2) * 1)
+    table = study_of(rows).describe(["embolism"], by="arm").release()
+    assert table.table["count"].isna().any()
+    assert "100.0" not in table.summary()
+
+
+def test_a_released_curve_lies_within_the_bound_that_its_note_gives():
+    exact = study_of(ROWS).kaplan_meier("days", "dead", "arm", times=[2, 5, 10])
+    released = exact.release()
+    [note] = (note for note in released.notes if "can move a curve" in note)
+    bounds = {group: float(bound) for bound, group in re.findall(r"(0\.\d\d) for (\w+)", note)}
+    moved = (released.at_times.survival - exact.at_times.survival).abs()
+    assert (moved <= exact.at_times.group.map(bounds)).all()
+    assert released.at_times.survival.tolist() == released.at_times.survival.round(2).tolist()
+
+
+def test_figures_have_the_words_of_the_codebook_and_steps_from_zero():
+    study = study_of(ROWS, columns=WORDS)
+    chart = study.kaplan_meier("days", "dead", "arm").release().plot().axes[0]
+    assert (chart.get_xlabel(), chart.get_ylim()[0]) == ("time since entry (days)", 0)
+    moves = np.diff(chart.lines[0].get_xydata(), axis=0)
+    assert not moves.all(axis=1).any()
+    forest = study.cox("days ~ arm + age", "dead").release().plot().axes[0]
+    terms = [label.get_text() for label in forest.get_yticklabels()]
+    assert terms == ["treatment: treated against control", "age at entry (years)"]
+
+
+def test_a_release_counts_patients_and_not_their_rows():
+    rows = ROWS.assign(patient=ROWS.index, gene=(ROWS.index < 2) * 1)
+    study = study_of(
+        pd.concat([rows.assign(y=rows.y + visit % 3) for visit in range(4)]), cluster_col="patient"
+    )
+    fit = study.glm("y ~ age + gene")
+    assert fit.params.notna().all()
+    assert fit.release().params.isna().to_dict() == {"Intercept": True, "age": False, "gene": True}
+    with pytest.raises(lf.FitError, match="some patients have several"):
+        study.describe(["gene"]).release()
+
+
+def test_a_spline_and_an_incidence_are_released_with_their_figures():
+    study = study_of(ROWS.assign(left=(1 - ROWS.dead) * (ROWS.index % 2)), columns=WORDS)
+    spline = study.cox("days ~ rcs(age, [40, 60, 80])", "dead").release()
+    assert spline.spline_tests.df.tolist() == [2, 1]
+    assert spline.plot_splines().axes[0].get_ylabel().startswith("hazard ratio against 60")
+    exact = study.cumulative_incidence("days", "dead", "left", times=[5, 10])
+    assert exact.release().at_times.incidence.tolist() == pytest.approx(exact.at_times.incidence, abs=0.03)
+    assert exact.release().plot().axes[0].get_ylabel().startswith("cumulative incidence")
