@@ -137,6 +137,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.model.training.update": "TrainingContext UpdateMaker honest_update"
     },
     "node.runtime.chain.access": {"node.runtime.chain.access": "LOOK_SECONDS=POLL_SECONDS"},
+    "node.runtime.chain.hosting": {"node.runtime.chain.tempo": "IDLE_SECONDS"},
     "node.runtime.chain.move": {"node.runtime.chain.move": "Cast=HostVote"},
     "node.runtime.chain.recovery": {"node.runtime.chain.recovery": "LOOK_SECONDS=POLL_SECONDS"},
     "node.runtime.founding": {

@@ -87,11 +87,13 @@ def columns_of(analysis: Curves | Regression) -> tuple[str, ...]:
     if isinstance(analysis, Curves):
         own = analysis.time, analysis.event, analysis.by, analysis.competing
     else:
-        methods, offset = analysis.methods, analysis.offset and parse_factor(analysis.offset.name).column
+        methods = analysis.methods
+        offset = None if analysis.offset is None else parse_factor(analysis.offset.name).column
         own = *parse(analysis.formula).columns, analysis.event, methods.entry, methods.competing, offset
         own += methods.strata
     of_weights = () if analysis.propensity is None else columns_of(analysis.propensity)
-    return tuple(dict.fromkeys(filter(None, (*own, analysis.weights and analysis.weights.name, *of_weights))))
+    weights = None if analysis.weights is None else analysis.weights.name
+    return tuple(dict.fromkeys(filter(None, (*own, weights, *of_weights))))
 
 
 def complete_rows(plan: AnalysisPlan, fit: Curves | Regression, rows: Rows) -> tuple[Rows, int]:

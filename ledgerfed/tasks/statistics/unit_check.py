@@ -87,11 +87,11 @@ def _compared(shown: Shown, plan: AnalysisPlan, index: int, site: SiteAnswers) -
         design, terms = site.cases(index, analysis).design, (*analysis.slopes, analysis.outcome)
         columns = [*design.z[:, analysis.has_intercept :].T, design.response]
         for at, mean in zip(numeric_columns(analysis), map(float, table["means"]), strict=True):
-            term, variable = terms[at], plan.codebook.get(terms[at].name)
+            term, source = terms[at], plan.codebook.get(terms[at].name)
             if (
-                variable is not None
-                and not variable.levels
-                and (term.low, term.high) == (variable.low, variable.high)
+                source is not None
+                and not source.levels
+                and (term.low, term.high) == (source.low, source.high)
             ):
                 middle, half = (term.low + term.high) / (2 * MILLION), (term.high - term.low) / (2 * MILLION)
                 yield Compared(term.name, middle + half * columns[at], middle + half * mean, table["rows"])

@@ -41,7 +41,7 @@ ANALYSES = (
     {"name": "death", "kind": "glm", "formula": "dead ~ age + C(arm)", "family": "binomial"},
     {"name": "stay", "kind": "glm", "formula": "stay ~ age + C(arm)", "family": "gaussian"},
     {"name": "hazard", "kind": "cox", "formula": "days ~ age + C(arm)", "event": "dead"},
-    {"name": "twice", "kind": "glm", "formula": "stay ~ age + twin", "family": "gaussian"},
+    {"name": "twice", "kind": "glm", "formula": "stay ~ twin", "family": "gaussian"},
 )
 MARKUP = "<script>alert(1)</script>"
 FORMULA = "=cmd|' /C calc'!A0"
@@ -63,7 +63,7 @@ def trial() -> pd.DataFrame:
     frame["arm"] = np.array(["control", "treated"])[treated]
     frame["stay"] = (random.normal(20, 3, count) + 6 * treated * (site == 1)).round()
     frame.loc[5:11, "age"] = np.nan
-    return frame.assign(twin=frame["age"])
+    return frame.assign(twin=50)
 
 
 def walk_of(

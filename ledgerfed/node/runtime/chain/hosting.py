@@ -19,6 +19,7 @@ from ledgerfed.node.runtime.chain.tempo import ChainTempo
 from ledgerfed.node.runtime.own_port import opened_port
 from ledgerfed.node.runtime.storage.directory import bound, founded
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.released import keep_released
 from ledgerfed.store.chain_place import OWN_CHAIN
 from ledgerfed.store.privacy import is_private
 from ledgerfed.transport.member_tls import MemberTls
@@ -144,3 +145,6 @@ class Hosting:
     def stay_awake(self) -> None:
         """Make the next STUDY_BLOCKS at the usual pace; for any thread."""
         self._server.stay_awake(STUDY_BLOCKS)
+
+
+keep_released(__name__)
