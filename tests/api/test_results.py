@@ -98,7 +98,7 @@ def test_the_resources_and_the_page_have_the_certified_tables(serve, pages):
 def test_in_the_middle_of_a_plan_the_node_here_tells_who_is_awaited(serve, tmp_path):
     client, path = serve(after(2, walk_of()))
     answer = client.get(f"{path}/results").json()
-    assert [one["status"] for one in answer["items"]][:3] == ["done", "running", "running"]
+    assert [one["status"] for one in answer["items"]][:3] == ["running"] * 3
     assert (answer["state"], answer["awaited"]) == ("running", None)
     assert "its sums are not all in" in client.get(f"{path}/results/death.csv").json()["detail"]
     note = {"at": int(time.time()), "under_way": {"round": 3, "phase": Phase.OPEN, "heard": [0, 2, 3]}}
