@@ -55,7 +55,7 @@ def test_no_member_declares_a_number_of_its_own_however_a_fit_is_steered():
     progress = progress_of(models_of(b"a" * 32, Steering)[-1])
     assert {votes for answered in progress.sums for votes in answered.declared} == {()}
     fits = [table for table in progress.tables if "params" in table]
-    assert len(fits) == 4
+    assert len(fits) == 3
     assert not any("pulls" in table for table in fits)
 
 

@@ -73,11 +73,9 @@ NO_RESULT = [
     (lambda: having(dead=0).cox("time ~ age", "dead"), "no events", "check the column 'dead'"),
     (lambda: study_of(ROWS.iloc[[0, 1, 200]]).describe("age").release(), "not released", "min_cell = 5"),
     (lambda: logistic(having(x=ROWS.dead + ROWS.age / 1e3), "x + sex"), "separation", "'x'"),
-    (lambda: logistic(having(dead=ROWS.dead * SPARED), "age + C(stage)"), "separation", "'C(stage)[T.3]'"),
-    (lambda: having(dead=ROWS.dead * SPARED).cox("time ~ C(stage)", "dead"), "separation", "'C(stage)[T.3]'"),
-    (lambda: logistic(having(months=12 * ROWS.age), "age + months"), "collinear", "'months'"),
+    (lambda: logistic(having(months=12), "months"), "collinear", "'months'"),
     (
-        lambda: study_of().glm("pressure ~ hospital").release(),
+        lambda: having(rare=(ROWS.index < 2) * 1).glm("pressure ~ rare").release(),
         "fewer rows than min_cell = 5",
         "the remedy in the exact result",
     ),
@@ -134,3 +132,19 @@ def test_a_level_of_three_rows_is_redacted_in_the_release_which_says_so():
 def test_times_beyond_the_last_row_are_no_mistake():
     curves = study_of(min_cell=0).kaplan_meier("time", "dead", times=np.array([90, 365, 730]))
     assert curves.table[["time", "at_risk"]].iloc[-1].tolist() == [730, 0]
+
+
+@pytest.mark.parametrize(
+    ("call", "term", "reason"),
+    [
+        (lambda: logistic(having(dead=ROWS.dead * SPARED), "age + C(stage)"), "C(stage)[T.3]", "separated"),
+        (
+            lambda: having(dead=ROWS.dead * SPARED).cox("time ~ C(stage)", "dead"),
+            "C(stage)[T.3]",
+            "separated",
+        ),
+        (lambda: logistic(having(months=12 * ROWS.age), "age + months"), "months", "aliased"),
+    ],
+)
+def test_a_term_without_an_estimate_is_named_with_its_reason(call, term, reason):
+    assert call().not_estimable.to_dict() == {term: reason}
