@@ -102,7 +102,6 @@ def table_of(sites, study, kind):
     return lambda name: str(studies.write_table(sites, study, kind, name))
 
 
-@pytest.mark.ci
 def test_a_light_member_takes_part_in_statistics_and_a_network(sites):
     Path("plan.toml").write_text(studies.PLAN)
     sites.run("line", "--task statistics --option plan=plan.toml", table_of(sites, "line", "statistics"))
