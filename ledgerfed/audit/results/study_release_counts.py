@@ -6,7 +6,7 @@ Rules:
 - the rows that remain in a flow of patients are sums of its rounded counts;
 - a mean, an SD and quartiles need `min_cell` rows outside the fullest bin. With three bins or fewer they give
   the counts away, so then each needs so many. They are rounded to the SD's third digit, and from rules 9
-  on quartiles keep three digits of their own, and three different ones in a large bin are enough;
+  on quartiles keep three digits of their own;
 - from rules 9 on, a percentage is of the rounded group size less the missing values. There is none where 100
   would stand beside a redacted cell.
 
@@ -145,9 +145,8 @@ def _rows_of_column(
     From rules 9 on, there are the groups' `sizes`.
     """
     are_shown = [
-        cells[0] is not None
-        and (_hides_its_counts(bins, rule) or (sizes is not None and _is_spread(column, place, rule)))
-        for place, (cells, bins) in enumerate(zip(groups, column["counts"], strict=False))
+        cells[0] is not None and _hides_its_counts(bins, rule)
+        for cells, bins in zip(groups, column["counts"], strict=False)
     ]
     are_shown.append(all(are_shown))
     groups = [*groups, [*map(_margin, zip(*groups, strict=True))]]
@@ -174,13 +173,6 @@ def _hides_its_counts(bins: Sequence[int], rule: Rule) -> bool:
     if len(filled) <= _DETERMINED and any(rule.count(rows) is None for rows in filled):
         return False
     return rule.count(sum(filled[:-1])) is not None
-
-
-def _is_spread(column: Mapping[str, Any], place: int, rule: Rule) -> bool:
-    """Return whether the quartiles show many values, although a generous range puts them into one bin."""
-    bins = column["counts"][place]
-    is_large = "quartiles" in column and max(bins) >= 4 * max(1, rule.min_cell)
-    return is_large and 4 * max(bins) > 3 * sum(bins) and len({*column["quartiles"][place]}) == 3
 
 
 def _rounded(row: Mapping[str, Any], *, keeps_digits: bool) -> list[float | None]:

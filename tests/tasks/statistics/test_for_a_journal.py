@@ -19,10 +19,16 @@ WORDS = {
 
 def test_the_quartiles_of_a_skewed_column_with_a_generous_range_keep_three_digits():
     rows = ROWS.assign(alt=np.random.default_rng(0).lognormal(3.4, 1.5, len(ROWS)))
-    table = study_of(rows, columns={"alt": {"range": [0, 20_000]}}).describe(["alt"])
+    table = study_of(rows, columns={"alt": {"range": [0, 20_000], "skewed": True}}).describe(["alt"])
     for result, share in ((table, 1e-3), (table.release(), 6e-3)):
         shown = result.table[["q25", "median", "q75"]].iloc[0].tolist()
         assert shown == pytest.approx(rows.alt.quantile([0.25, 0.5, 0.75]).tolist(), rel=share)
+
+
+def test_a_generous_range_releases_no_sd_that_gives_a_small_count():
+    rows = ROWS.assign(grade=[1] * 99 + [2] * 2 + [3] * 99)
+    table = study_of(rows, columns={"grade": {"range": [0, 1000]}}).describe(["grade"]).release().table
+    assert table[["mean", "sd"]].isna().all(axis=None)
 
 
 def test_no_hundred_per_cent_stands_beside_a_redacted_cell():
