@@ -44,6 +44,16 @@ def commands_of(page: Path) -> str:
     return "".join(blocks)
 
 
+# A job that was forked a moment ago still has the shell's handler, and loses the signal. So it is sent again.
+_STOPS_ITS_JOBS = """stop_jobs() {
+  for ((tenth = 0; $(jobs -pr | wc -l); tenth++)); do
+    ((tenth % 100)) || kill $(jobs -pr) 2> /dev/null || true
+    sleep 0.1
+  done
+}
+trap stop_jobs EXIT"""
+
+
 def run_in_shell(script: str, directory: Path, seconds: float = 3 * PATIENCE) -> Ended:
     """Run commands in a directory as a person does who has `ledgerfed` on the path.
 
@@ -55,7 +65,7 @@ def run_in_shell(script: str, directory: Path, seconds: float = 3 * PATIENCE) ->
     program.write_text(f"#!/bin/sh\nexec {sys.executable} -c '{MAIN}' \"$@\"\n")
     program.chmod(0o755)
     done = finished(
-        ["bash", "-euc", f"trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n{script}"],
+        ["bash", "-euc", f"{_STOPS_ITS_JOBS}\n{script}"],
         seconds,
         cwd=directory,
         env={**os.environ, "PATH": f"{programs}:{os.environ['PATH']}"},
