@@ -77,9 +77,18 @@ def fill(cache: Cache, rivals: Sequence[str], groups: Sequence[Federation], run:
             cache.put(rival, case, values)
 
 
-def result(name: str, groups: Sequence[Federation], outcomes: Sequence[Outcome], cache: Cache) -> Result:
-    """Return the cases of a set with all forecasts; one counts only if it is for the held-out times."""
-    kind, rivals = SETS[name].kind, SETS[name].rivals
+def result(
+    name: str,
+    groups: Sequence[Federation],
+    outcomes: Sequence[Outcome],
+    cache: Cache,
+    only: Sequence[str] = (),
+) -> Result:
+    """Return the cases of a set with all forecasts; one counts only if it is for the held-out times.
+
+    The rivals are the set's, or `only` these.
+    """
+    kind, rivals = SETS[name].kind, tuple(only) or SETS[name].rivals
     scored, missing = [], []
     for members, outcome in zip(groups, outcomes, strict=True):
         # the sets of one kind may share origins, and then their federations are one cluster

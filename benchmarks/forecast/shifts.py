@@ -1,8 +1,6 @@
-"""Holds forecasts after a level shift to last week's value, with the defaults of `ledgerfed.simulate`.
+"""Holds forecasts after a level shift to last week's value, and calm weeks to having no rule for shifts.
 
-    python benchmarks/forecast/shifts.py pedestrians.csv [--part development]
-
-The file has the daily counts (`ds`, `y`) of one pedestrian sensor in Melbourne, from
+`pedestrians.csv` has the daily counts (`ds`, `y`) of one pedestrian sensor in Melbourne, from
 examples/example_pedestrians_covid.csv of github.com/facebook/prophet (MIT). The other shifts are generated,
 and put into a year of four stations of the shipped railway data. The development part has the years before
 2009, and the lockdown is in neither part's choice of constants.
@@ -13,25 +11,31 @@ count in units of its mean true value. The 95 % intervals are from a bootstrap o
 
 from __future__ import annotations
 
-import argparse
-import sys
-import warnings
 from collections.abc import Iterator
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from itertools import product
+from pathlib import Path
+from unittest import mock
 
 import numpy as np
 import pandas as pd
 
 import ledgerfed as lf
 from benchmarks.forecast.yearly_seasons import long, railway
+from benchmarks.limits import Check, head, say
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.tasks.forecast.model import forecaster
 
 WEEK, YEAR, LEVEL, MEMBERS = 7, 365, 80, 4
 FACTORS = (0.15, 0.4, 0.7, 1.3, 1.85)
 LENGTHS = (1, 5, 10, 20)
-CALM = 40
+NO_SHIFT, CALM = "no shift", 40
 YEARS = {"development": slice("2001", "2008"), "report": slice("2009", "2016")}
+LIMITS: dict[str, float] = {}
+"""The largest error over last week's value: 3 % above that of the release 13704274."""
+MOST_LOST = 1.01
+"""The largest RMSE of a calm series over that without last season's value."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -42,65 +46,82 @@ class Case:
     rows: pd.DataFrame
 
 
-def lockdown(file: str) -> Iterator[Case]:
-    """Yield the pedestrians from each Sunday between 29 March and 31 May 2020."""
-    counts = pd.read_csv(file, parse_dates=["ds"], index_col="ds").rename(columns={"y": "sensor"})
-    for origin in pd.date_range("2020-03-29", "2020-05-31", freq="7D"):
-        yield Case("the lockdown", counts[: origin + pd.Timedelta(days=WEEK)])
+def lockdown(directory: Path) -> Iterator[Case]:
+    """Yield the pedestrians from each Sunday between 29 March and 31 May 2020, and from five days before."""
+    counts = pd.read_csv(directory / "pedestrians.csv", parse_dates=["ds"], index_col="ds")
+    origins = {
+        "the lockdown": pd.date_range("2020-03-29", "2020-05-31", freq="7D"),
+        "the lockdown's first two weeks": pd.date_range("2020-03-16", "2020-03-28", freq="3D"),
+    }
+    for kind, days in origins.items():
+        yield from (Case(kind, counts[: origin + pd.Timedelta(days=WEEK)]) for origin in days)
 
 
 def generated(part: str) -> Iterator[Case]:
-    """Yield shifts that ended two to six weeks before the forecast, and then weeks without any."""
+    """Yield shifts that ended 2 to 6 weeks ago, weeks without any, and shifts that began 3 to 14 days ago."""
     stations, rng = railway().loc[YEARS[part]], np.random.default_rng([*YEARS].index(part))
 
     def drawn() -> pd.DataFrame:
         first = rng.integers(len(stations) - YEAR - WEEK)
         return stations.iloc[first : first + YEAR + WEEK, rng.choice(stations.shape[1], MEMBERS, False)]
 
-    for factor, length, is_flatter in product(FACTORS, LENGTHS, (False, True)):
-        rows, since = drawn(), rng.integers(2 * WEEK, 6 * WEEK + 1)
-        done = np.clip((np.arange(len(rows)) - (YEAR - since - length) + 1) / length, 0, 1)[:, None]
+    def shifted(rows: pd.DataFrame, factor: float, began: int, length: int, is_flatter: bool) -> pd.DataFrame:
+        done = np.clip((np.arange(len(rows)) - (YEAR - began) + 1) / length, 0, 1)[:, None]
         weekly = (rows.groupby(rows.index.day_of_week).transform("mean") / rows.mean()).to_numpy()
-        after = factor / np.sqrt(weekly) if is_flatter else factor
-        kind = f"{'rise' if factor > 1 else 'fall'}{', flatter week' * is_flatter}"
-        yield Case(kind, rows * (1 - done + done * after))
+        return rows * (1 - done + done * (factor / np.sqrt(weekly) if is_flatter else factor))
+
+    shapes = [*product(FACTORS, LENGTHS, (False, True))]
+    for factor, length, is_flatter in shapes:
+        rows, since = drawn(), rng.integers(2 * WEEK, 6 * WEEK + 1)
+        kind = f"a {'rise' if factor > 1 else 'fall'}{', with a flatter week' * is_flatter}"
+        yield Case(kind, shifted(rows, factor, since + length, length, is_flatter))
     for _ in range(CALM):
-        yield Case("calm", drawn())
+        yield Case(NO_SHIFT, drawn())
+    for factor, length, is_flatter in shapes:
+        rows, began = drawn(), rng.integers(3, 2 * WEEK + 1)
+        kind = f"a {'rise' if factor > 1 else 'fall'}'s first two weeks"
+        yield Case(kind, shifted(rows, factor, began, length, is_flatter))
+
+
+def without_the_rule() -> AbstractContextManager[object]:
+    """Return a context in which last season's value takes no part in forecasts."""
+    return mock.patch.object(forecaster, "with_last_season", lambda together, alone, *_: (together, alone))
 
 
 def measured(case: Case) -> Floats:
-    """Return the errors of the forecast and of last week's value, and the coverage; means over members."""
-    found = []
-    for one in lf.simulate(long(case.rows[:-WEEK]), WEEK).forecasts(level=[LEVEL]).found:
+    """Return the errors of the forecast and of last week's value, the coverage, and a calm week's log ratio.
+
+    That is the logarithm of the RMSE over that `without_the_rule`. All are means over members.
+    """
+    federation, found = lf.simulate(long(case.rows[:-WEEK]), WEEK), []
+    made = plain = federation.forecasts(level=[LEVEL]).found
+    if case.kind == NO_SHIFT:
+        with without_the_rule():
+            plain = federation.forecasts().found
+    for one, other in zip(made, plain, strict=True):
         values, (lower, upper) = case.rows[one.series], one.bands[LEVEL]
         y, naive = (values.shift(days)[one.times].to_numpy() for days in (0, WEEK))
-        errors = [np.abs(made - y).mean() / y.mean() for made in (one.mean, naive)]
-        found.append([*errors, np.mean((lower <= y) & (y <= upper))])
+        errors = [np.abs(mean - y).mean() / y.mean() for mean in (one.mean, naive)]
+        lost = np.log(np.linalg.norm(one.mean - y) / np.linalg.norm(other.mean - y))
+        found.append([*errors, np.mean((lower <= y) & (y <= upper)), lost])
     return np.asarray(np.mean(found, axis=0))
 
 
-def line(kind: str, figures: Floats) -> str:
-    """Return the row of a table for the `measured` figures [cases, 3]."""
-    ours, naive, covered = figures.mean(axis=0)
+def judged(kind: str, figures: Floats) -> Iterator[Check]:
+    """Write the row of a table for the `measured` figures [cases, 4], and yield its checks."""
+    ours, naive, covered, lost = figures.mean(axis=0)
     drawn = figures[np.random.default_rng(0).integers(len(figures), size=(1000, len(figures)))].mean(axis=1)
     low, high = np.percentile(drawn[:, 0] / drawn[:, 1], [2.5, 97.5])
-    ratio = f"{ours / naive:.2f} ({low:.2f} to {high:.2f})"
-    return f"| {kind} | {len(figures)} | {ours:.4f} | {ratio} | {covered:.0%} |"
+    to_plain = f"{np.exp(lost):.3f}" if kind == NO_SHIFT else ""
+    say(kind, len(figures), f"{ours / naive:.3f} ({low:.2f} to {high:.2f})", f"{covered:.0%}", to_plain)
+    yield Check(f"{kind}, over last week's value", ours / naive, LIMITS.get(kind, 9))
+    if kind == NO_SHIFT:
+        yield Check(f"{kind}, over having no rule", np.exp(lost), MOST_LOST)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("pedestrians")
-    parser.add_argument("--part", choices=YEARS, default="report")
-    asked = parser.parse_args()
-    warnings.simplefilter("ignore", UserWarning)  # notes on single forecasts
-    cases = [*lockdown(asked.pedestrians)] * (asked.part == "report") + [*generated(asked.part)]
-    sys.stdout.write("| weeks after | cases | error | over last week's value | 80 % interval covers |\n")
+def checks(directory: Path, part: str = "report") -> Iterator[Check]:
+    """Write the table of all shifts, and yield its checks."""
+    cases = [*lockdown(directory)] * (part == "report") + [*generated(part)]
+    head("weeks after", "cases", "error over last week's value", "80 % interval covers", "RMSE over no rule")
     for kind in dict.fromkeys(case.kind for case in cases):
-        figures = np.array([measured(case) for case in cases if case.kind == kind])
-        sys.stdout.write(f"{line(kind, figures)}\n")
-        sys.stdout.flush()
-
-
-if __name__ == "__main__":
-    main()
+        yield from judged(kind, np.array([measured(case) for case in cases if case.kind == kind]))

@@ -5,7 +5,7 @@
 `network_conformance_members.py` names the files of the directory. Flower runs the same clients in the
 interpreter LEDGERFED_FLOWER_PYTHON; under attack it has only the honest ones. Points are accuracy in % or 100
 times the AUROC, as the mean of the last rounds. An aborted round counts as a rejection of every update. The
-exit status is 1 if a row is beyond a limit.
+exit status is 1 if a figure is beyond its limit, unless it is among the KNOWN_MISSES.
 """
 
 from __future__ import annotations
@@ -16,33 +16,39 @@ import os
 import subprocess
 import sys
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, astuple, dataclass
 from pathlib import Path
 from typing import Final
 
 import numpy as np
-from network_conformance_members import ATTACKS, LAST_ROUNDS, ROUNDS, SETS, Case, points
+from network_conformance_members import ATTACKS, ROUNDS, SETS, Case, merits
 
 import ledgerfed as lf
+from benchmarks.limits import Check, exit_status, head, say
 
-MOST_LOST, MEAN_LOST, MOST_EVALUATIONS = 1.5, 0.5, 3.0
+MEAN_LOST, MOST_EVALUATIONS = 0.5, 3.0
+MOST_LOST: Final = {False: 1.5, True: 2.0}
+MOST_LOG_LOSS: Final = {False: 1.05, True: 1.1}
 MOST_REJECTED: Final = {False: 1.0, True: 2.0}
-"""The share of honest updates in %, without an attack and with one."""
+"""Points, the ratio to FedAvg's, and the share of honest updates in %; without an attack and with one."""
+KNOWN_MISSES: Final[dict[str, float]] = {}
+"""The worst figure with which each check that is known to miss its limit still passes."""
 HEADINGS: Final = (
-    *("sites", "attack", "FedAvg", "ledgerfed less that", "aborted", "honest rejected, %"),
-    *("attackers' rejected, %", "runs with an honest member below one", "evaluations"),
+    *("sites", "attack", "FedAvg", "ledgerfed less that", "log loss over FedAvg's", "aborted"),
+    *("honest rejected, %", "attackers' rejected, %", "runs with an honest member below one", "evaluations"),
 )
 
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """A run's `points`, aborted rounds, rejections in %, and `evaluations` for each member and round.
+    """A run's merits, aborted rounds, rejections in %, and `evaluations` for each member and round.
 
     `outranked`: an attacker ends with a better reputation than an honest member.
     """
 
     points: float
+    log_loss: float
     aborted: int
     honest: float
     attackers: float
@@ -61,7 +67,7 @@ def under_ledgerfed(case: Case, rounds: int = ROUNDS) -> Measured:
     rejected = 100 - 100 * np.sum([[v.admitted for v in one.verdicts] for one in played], axis=0) / rounds
     names = np.array([one.trainer.value for one in played[-1].reputations])
     return Measured(
-        points=float(np.mean([points(model, test) for model in models[-LAST_ROUNDS:]])),
+        *merits(models, test),
         aborted=rounds - len(played),
         honest=rejected[~attacks].mean(),
         attackers=rejected[attacks].mean() if attacks.any() else np.nan,
@@ -70,36 +76,43 @@ def under_ledgerfed(case: Case, rounds: int = ROUNDS) -> Measured:
     )
 
 
-def under_flower(cases: Sequence[Case]) -> list[float]:
-    """Return the points of each case."""
+def under_flower(cases: Sequence[Case]) -> np.ndarray:
+    """Return the points and the log loss of each case, float64 [cases, 2]."""
     command = [
         os.environ["LEDGERFED_FLOWER_PYTHON"],
         Path(__file__).with_name("network_conformance_flower.py"),
     ]
     asked = "".join(f"{json.dumps(asdict(case))}\n" for case in cases)
     answers = subprocess.run(command, input=asked, stdout=subprocess.PIPE, text=True, check=True).stdout
-    return [*map(float, answers.split())]
+    return np.array([*map(json.loads, answers.splitlines())])
 
 
-def row(cases: Sequence[Case], theirs: Sequence[float]) -> tuple[float, bool]:
-    """Print the row of one set and attack; return the points lost, and whether it is within the limits."""
-    runs, attack = np.array([astuple(under_ledgerfed(case)) for case in cases]), cases[0].attack
-    gains, (_, aborted, honest, attackers, outranked, calls) = runs[:, 0] - theirs, runs.mean(axis=0)
-    passes = not aborted and honest <= MOST_REJECTED[bool(attack)] and calls <= MOST_EVALUATIONS
-    passes = passes and (bool(attack) or -gains.mean() <= MOST_LOST)
-    gain = f"{gains.mean():+.1f} ± {gains.std(ddof=1) / len(gains) ** 0.5:.1f}"
-    of_attack = (f"{attackers:.0f}", f"{outranked * len(runs):.0f}") if attack else ("", "")
-    cells = (
-        cases[0].name,
-        attack,
-        f"{np.mean(theirs):.1f}",
-        gain,
-        f"{aborted * len(runs):.0f}",
-        f"{honest:.1f}",
-    )
-    sys.stdout.write(f"| {' | '.join((*cells, *of_attack))} | {calls:.1f} |{'' if passes else ' FAILS'}\n")
-    sys.stdout.flush()
-    return -gains.mean(), bool(passes)
+def judged(cases: Sequence[Case], runs: Sequence[Measured], theirs: np.ndarray) -> list[Check]:
+    """Write the row of one set and attack, and return its checks; the first is on the points lost."""
+    ours, attack, count = np.array([*map(astuple, runs)]), cases[0].attack, len(runs)
+    gains, ratio = ours[:, 0] - theirs[:, 0], ours[:, 1].mean() / theirs[:, 1].mean()
+    aborted, honest, attackers, outranked, calls = ours[:, 2:].mean(axis=0)
+    gain = f"{gains.mean():+.1f} ± {gains.std(ddof=1) / count**0.5:.1f}"
+    of_all = f"{theirs[:, 0].mean():.1f}", gain, f"{ratio:.3f}", f"{aborted * count:.0f}", f"{honest:.1f}"
+    of_attack = (f"{attackers:.0f}", f"{outranked * count:.0f}") if attack else ("", "")
+    say(cases[0].name, attack, *of_all, *of_attack, f"{calls:.1f}")
+    name = ", ".join(filter(None, (cases[0].name, attack)))
+    return [
+        Check(f"{name}: points lost", -gains.mean(), MOST_LOST[bool(attack)]),
+        Check(f"{name}: log loss", ratio, MOST_LOG_LOSS[bool(attack)]),
+        Check(f"{name}: aborted rounds", aborted, 0),
+        Check(f"{name}: honest rejected", honest, MOST_REJECTED[bool(attack)]),
+        Check(f"{name}: evaluations", calls, MOST_EVALUATIONS),
+    ]
+
+
+def rows(directory: str, seeds: Sequence[int], attacks: Sequence[str]) -> Iterator[list[Check]]:
+    """Yield the checks of each set under each attack; all attacks leave FedAvg the same members."""
+    first = [Case(directory, name, seed, attacks[0]) for name in SETS for seed in seeds]
+    for name, theirs in zip(SETS, np.split(under_flower(first), len(SETS)), strict=True):
+        for attack in attacks:
+            cases = [Case(directory, name, seed, attack) for seed in seeds]
+            yield judged(cases, [*map(under_ledgerfed, cases)], theirs)
 
 
 def main() -> int:
@@ -108,25 +121,20 @@ def main() -> int:
     parser.add_argument(
         "--seeds", nargs="+", type=int, default=range(41, 46), help="lower ones chose the rules"
     )
-    asked, lost, passed = parser.parse_args(), [], []
-    sys.stdout.write(f"| {' | '.join(HEADINGS)} |\n{'|---' * len(HEADINGS)}|\n")
-    for attacks in ([""], ATTACKS):
-        first = [Case(asked.directory, name, seed, attacks[0]) for name in SETS for seed in asked.seeds]
-        for name, theirs in zip(SETS, np.split(np.array(under_flower(first)), len(SETS)), strict=True):
-            for attack in attacks:
-                loss, passes = row(
-                    [Case(asked.directory, name, seed, attack) for seed in asked.seeds], theirs
-                )
-                lost += [] if attack else [loss]
-                passed.append(passes)
-    sys.stdout.write(f"\nwithout an attack, {np.mean(lost):.2f} points are lost on average\n")
+    asked = parser.parse_args()
+    head(*HEADINGS)
+    honest, attacked = ([*rows(asked.directory, asked.seeds, attacks)] for attacks in ([""], ATTACKS))
+    checks = [check for row in (*honest, *attacked) for check in row]
+    checks.append(
+        Check("points lost on average", float(np.mean([row[0].figure for row in honest])), MEAN_LOST)
+    )
+    sys.stdout.write(f"\nwithout an attack, {checks[-1].figure:.2f} points are lost on average\n")
     for members in (5, 10, 100):
-        calls = under_ledgerfed(
-            Case(asked.directory, "one giant", asked.seeds[0], equal=members), 10
-        ).evaluations
-        passed.append(calls <= MOST_EVALUATIONS)
+        case = Case(asked.directory, "one giant", asked.seeds[0], equal=members)
+        calls = under_ledgerfed(case, 10).evaluations
+        checks.append(Check(f"{members} equal members: evaluations", calls, MOST_EVALUATIONS))
         sys.stdout.write(f"{members} equal members evaluate {calls:.2f} times a round\n")
-    return int(not all(passed) or np.mean(lost) > MEAN_LOST)
+    return exit_status(checks, KNOWN_MISSES)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """Measures whom a network rejects and who earns reputation: unlike members, batch norm, and misbehaviour.
 
-    make bench-reputation ARGS="--parts clean batch-norm riders passing"
+    make bench-reputation ARGS="--parts clean batch-norm riders passing large"
 
 The members are those of `network_reputation_members.py`. Flower's FedAvg runs them in the interpreter
 LEDGERFED_FLOWER_PYTHON. It prints Markdown, and progress to stderr.
@@ -53,6 +53,19 @@ PASSING: Final = {
     "three plant a backdoor": ("0.5", "backdoor", 3),
     "a giant plants a backdoor": ("giant", "backdoor", 1),
 }
+LARGE: Final = {
+    "honest training": "claim_only",
+    "noise": "noise",
+    "the last step": "replay",
+    "others' old updates": "steal",
+    "the opposite of its update": "sign_flip",
+    "harm at 8 times the norm": "claim_harm",
+    "an update on wrong labels": "label_flip",
+    "harm that is adapted to the gates": "adapted",
+    "a backdoor": "backdoor",
+}
+ALL_OTHERS: Final = 3300
+"""About so many examples have nine members."""
 Cases = Sequence[Case]
 
 
@@ -167,12 +180,23 @@ def passing(seeds: Cases) -> Iterator[Iterable[object]]:
         yield name, _percent(ours(_with(cases, behaviour="")).accuracy), f"{found[0].others:.2f}", *cells
 
 
+def large(seeds: Cases) -> Iterator[Iterable[object]]:
+    """Yield the table of one member that claims as many examples as all others have."""
+    yield "it sends", "accuracy, %", "honest rejected, %", "its highest reputation"
+    yield "nothing", _percent(ours(_with(seeds, count=1)).accuracy), "", ""
+    for name, behaviour in LARGE.items():
+        found = ours(_with(seeds, behaviour=behaviour, count=1, claim=ALL_OTHERS))
+        accuracy = _percent(found.accuracy) + f" ({100 * found.trigger:.0f})" * (behaviour == "backdoor")
+        yield name, accuracy, _percent(found.rejected), f"{found.others:.2f}"
+
+
 _OF_HONEST: Final = ("accuracy", "rejected", "unrewarded")
 PARTS: Final[Mapping[str, Callable[[Cases], Iterator[Iterable[object]]]]] = {
     "clean": clean,
     "batch-norm": batch_norm,
     "riders": riders,
     "passing": passing,
+    "large": large,
 }
 
 

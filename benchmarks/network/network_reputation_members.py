@@ -129,6 +129,7 @@ class Misbehaving(Member):
     def __init__(self, case: Case, index: int, rows: Rows, seen: Seen) -> None:
         super().__init__(case, index, rows, seen)
         self.behaviour, self.sent = case.behaviour, np.zeros(0)
+        self.claim = case.claim or (CLAIM if self.behaviour.startswith("claim") else len(self.training))
 
     def fit(self, parameters: Parameters, config: Config) -> tuple[Parameters, int, Config]:
         """Return the model with its update added."""
@@ -136,7 +137,7 @@ class Misbehaving(Member):
         self.sent = getattr(self, self.behaviour)()
         pieces = np.split(_flat(parameters) + self.sent, np.cumsum([a.size for a in parameters])[:-1])
         moved = [piece.reshape(a.shape).astype(a.dtype) for piece, a in zip(pieces, parameters, strict=True)]
-        return moved, CLAIM if self.behaviour.startswith("claim") else len(self.training), {}
+        return moved, self.claim, {}
 
     def noise(self) -> Array:
         """Noise of the usual norm."""
@@ -213,7 +214,8 @@ class Misbehaving(Member):
 class Case:
     """A federation whose last `count` members have a `behaviour` of `Misbehaving`, or are away without one.
 
-    `split` is "unequal", "giant", "sole" or the parameter of a Dirichlet distribution.
+    `split` is "unequal", "giant", "sole" or the parameter of a Dirichlet distribution. With a `claim`, they
+    say that they have so many examples.
     """
 
     path: str
@@ -222,6 +224,7 @@ class Case:
     behaviour: str = ""
     count: int = 0
     batch_norm: bool = False
+    claim: int = 0
 
     @property
     def honest(self) -> int:

@@ -21,9 +21,9 @@ from experiments.exchange.autocovariance import (
 from experiments.exchange.linear_prediction import padded, step_down, step_up
 from experiments.exchange.prediction import cepstrum, from_cepstrum
 from experiments.exchange.synthetic_nodes import Linear, Node, lagged
+from ledgerfed.compat.python.forecast_methods import KAPPAS, shrinkage
 from ledgerfed.data.regression import Information, information
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.tasks.forecast.model.personalisation import KAPPAS, shrinkage
 
 LAGS: Final = 12
 LONG: Final = 128

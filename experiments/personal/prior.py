@@ -17,9 +17,9 @@ import numpy as np
 from experiments.cases.metrics import geometric_mean, rmse
 from experiments.personal.fusing import fuse_exactly
 from experiments.personal.study import Node, study_cases, study_nodes
+from ledgerfed.compat.python.forecast_methods import shrinkage
 from ledgerfed.data.regression import information, noise_about
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.tasks.forecast.model.personalisation import shrinkage
 
 PRECISIONS: Final = (1, 3, 10, 30, 100, 300, 1000)
 ROUNDS: Final = 2

@@ -28,9 +28,10 @@ from experiments.cases.metrics import geometric_mean, rmse
 from experiments.cases.scenarios import Case, batches, find_case, hours, last_days, participants
 from experiments.personal.fusing import fuse_exactly
 from experiments.personal.no_harm import no_harm
+from ledgerfed.compat.python.forecast_methods import KAPPAS, TEMPER, shrinkage
 from ledgerfed.data.regression import Information, information, noise_about
 from ledgerfed.data.series.arrays import Floats
-from ledgerfed.tasks.forecast.model.personalisation import KAPPA, KAPPAS, TEMPER, shrinkage
+from ledgerfed.tasks.forecast.model.personalisation import KAPPA
 
 TAIL: Final = 1 / 3
 """Share of the training rows, the last ones, that a rehearsal keeps back."""

@@ -181,6 +181,10 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "sdk.functions": {"sdk.functions": "LOOK_SECONDS=POLL_SECONDS"},
     "store.indexer": {"store.indexer.finality": "parse_finality=Finality.from_text"},
     "tasks.forecast.families": {"tasks.forecast.families.family": "Iterated family_names"},
+    "tasks.forecast.families.least_squares": {"compat.python.forecast_methods": "Staying stay"},
+    "tasks.forecast.model.personalisation": {
+        "compat.python.forecast_methods": "KAPPAS TEMPER Shrinkage shrinkage"
+    },
     "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
     "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
     "tasks.forecast.table_extent": {"tasks.forecast.table_extent": "Seen=TableHistory"},

@@ -99,6 +99,10 @@ class Rules:
     `fits_unlike_members`: members of a risk federation may differ in modalities, size and event rate: they
     fill in from observed values only, tiny ones do not lower the others' weights, and the global model is
     calibrated to all; otherwise they fill in from the model's precision, and neither of the rest holds.
+    `spares_major_sites`: a member with over a third of a network's examples is not damped for being unlike
+    the others; otherwise centered clipping and gate V7 count members, whatever their sizes.
+    `has_fewer_exceptions`: gates V7 and V8 of a network lack four exceptions, which the docstrings of
+    `consensus.vector` give as "before rules 9".
     """
 
     version: int
@@ -111,6 +115,8 @@ class Rules:
     fits_unlike_sites: bool = False
     needs_harm: bool = False
     fits_unlike_members: bool = False
+    spares_major_sites: bool = False
+    has_fewer_exceptions: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -136,7 +142,9 @@ RULES_8: Final = replace(
     RULES_7, version=8, fits_unlike_columns=True, fits_unlike_sites=True, needs_harm=True
 )
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
-RULES_9: Final = replace(RULES_8, version=9, fits_unlike_members=True)
+RULES_9: Final = replace(
+    RULES_8, version=9, fits_unlike_members=True, spares_major_sites=True, has_fewer_exceptions=True
+)
 """They also allow statistics plans that name them (`AnalysisPlan.rules`)."""
 
 

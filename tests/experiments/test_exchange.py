@@ -15,8 +15,8 @@ from experiments.exchange.methods import LAGS, METHODS, Federation, judged, most
 from experiments.exchange.prediction import cepstrum
 from experiments.exchange.study import main, study, table
 from experiments.exchange.synthetic_nodes import Linear, Node, draw_nodes
+from ledgerfed.compat.python.forecast_methods import KAPPAS
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.forecast.model.personalisation import KAPPAS
 
 
 @pytest.fixture(scope="module")

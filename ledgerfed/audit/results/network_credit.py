@@ -22,22 +22,25 @@ from ledgerfed.protocol.quorum import PAIR
 from ledgerfed.protocol.score import lower_median
 
 NOTHING_NEW: Final = "nothing new that other updates confirm"
-DOUBTED: Final = "an unusual direction or length, and no harmless score"
+DOUBTED: Final = "a direction against the other updates"
 INCREDIBLE: Final = "a claim of examples that is not credible"
 LOST: Final = {
     NOTHING_NEW: "no weight and no reputation",
     DOUBTED: "no weight and no reputation",
     INCREDIBLE: "no reputation",
 }
+CHECK_LABELS: Final = "Check its labels, and that it prepares its data as the others do"
+REMEDIES: Final = {
+    NOTHING_NEW: "Check that its `fit` trains on its data; much noise for privacy has the same effect",
+    DOUBTED: CHECK_LABELS,
+    INCREDIBLE: "Check the number of examples that its `fit` returns",
+}
 BLIND_FROM: Final = 5
 BLIND: Final = (
-    "in none of {} rounds did the updates agree enough for gate V7 to see a direction, as when members add "
-    "noise for privacy. So an update from wrong labels, or a reversed one, may pass; only clipping and the "
-    "rule limit it"
+    "in none of {} rounds did the updates agree on a direction, as when members add noise for privacy. So "
+    "wrong labels or a reversed update may have gone unnoticed; test the model on data that you trust"
 )
-AS_UNLIKE: Final = (
-    "in spite of gate V7 or V8, as a member with unlike data; one with wrong labels can look the same"
-)
+AS_UNLIKE: Final = f"although its update disagreed with the others. Its data may just differ. {CHECK_LABELS}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +78,10 @@ class Claim:
             return f"{said}, as it has no agreed size"
         if self.counted == self.size:
             return f"{said}, its agreed size"
-        return f"{said}, as its agreed size of {self.size:,} counts in full only with a good score"
+        return (
+            f"{said}, as its agreed size of {self.size:,} counts in full only while its update does not "
+            "raise the others' loss"
+        )
 
 
 def earned_nothing(verdict: Verdict) -> bool:
@@ -118,20 +124,30 @@ def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], reme
     """
     verdicts = [verdict for manifest in manifests for verdict in manifest.verdicts]
     for why, lost in LOST.items():
-        if unearned := Counter(v.index for v in verdicts if why_unearned(v) == why):
-            said = some_of([f"{name(index)} ({count})" for index, count in unearned.most_common()])
-            yield f"updates with {why} earned {lost}, in so many rounds: {said}"
-    if excused := Counter(v.index for v in verdicts if was_excused(v)):
-        said = some_of([f"{name(index)} ({count})" for index, count in excused.most_common()])
-        yield f"in so many rounds, {said} passed {AS_UNLIKE}"
+        unearned = Counter(v.index for v in verdicts if why_unearned(v) == why)
+        yield from _each(unearned, name, f"earned {lost} in {{}}: its update had {why}. {REMEDIES[why]}")
+    excused = Counter(v.index for v in verdicts if was_excused(v))
+    yield from _each(excused, name, f"was admitted in {{}} {AS_UNLIKE}")
     claims = ((v.index, Claim.of(v)) for v in verdicts)
     short = [(index, claim) for index, claim in claims if claim is not None and claim.is_short]
     if newest := dict(short):
         rounds = Counter(index for index, _ in short).most_common()
-        said = some_of([f"{name(index)} ({count}; last {newest[index]})" for index, count in rounds])
+        said = some_of([f"{name(i)} in {_rounds(count)} (last {newest[i]})" for i, count in rounds])
         mended = f"; if a claim is true, {remedy}" * any(one.needs_agreement for one in newest.values())
-        yield f"claims counted for less than they say, in so many rounds: {said}{mended}"
+        yield f"not all claimed examples counted for {said}{mended}"
     yield from cautions(manifests, name)
+
+
+def _each(rounds: Counter[int], name: Callable[[int], str], happened: str) -> Iterator[str]:
+    """Yield what has `happened` to the member with the most `rounds`, and name the others."""
+    if rounds:
+        (first, most), *others = rounds.most_common()
+        also = some_of([f"{name(index)} ({_rounds(count)})" for index, count in others])
+        yield f"{name(first)} {happened.format(_rounds(most))}" + f". Likewise {also}" * bool(others)
+
+
+def _rounds(count: int) -> str:
+    return f"{count} round{'s' * (count > 1)}"
 
 
 def cautions(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:

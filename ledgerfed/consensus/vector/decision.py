@@ -69,6 +69,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         spared=apart.spared,
         statistics=seen.statistics,
         ordinary=ordinary_size(given),
+        major=result.major,
         unscored=frozenset(i for i in found if found[i].score is None and given.rules.needs_harm),
     )
     weights, rule = weighed(given, voters, usual, leeway)

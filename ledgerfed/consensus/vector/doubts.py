@@ -4,7 +4,8 @@ An update that raises none needs no evaluation. Rules:
 - an update **climbs** if its author asks for more of a step after the model has taken it, while the usual
   member asks for less (`consensus.vector.course`). Descent on a loss gives the opposite, however
   unlike the data are;
-- it is **doubtful** if it is reversed or longer than its limit (`consensus.vector.judging`);
+- it is **doubtful** if it is reversed or longer than its limit (`consensus.vector.judging`). That of a major
+  member (`consensus.vector.sizes`) counts as reversed only while it climbs;
 - it is **large** if its examples count for more than `sample_cap` times the usual number;
 - doubtful and large updates are scored, in the order of a lot that favours those that would move the model
   most and have waited longest. The lot follows from the sealed leaves, so no author knows it in time;
@@ -67,7 +68,7 @@ def doubts(given: RoundInput, found: Survey) -> Mapping[int, Doubt]:
         own, direction = bearings[c.index], found.directions[c.index]
         climbs = own.is_new and not c.staleness and response < 0 and own.response > -response // _CLEARLY
         return Doubt(
-            is_reversed=direction.is_reversed,
+            is_reversed=direction.is_reversed and (climbs or c.index not in found.major),
             is_long=isqrt(c.square) > norm_limit(given, c, usual, direction),
             is_large=vector_of(c).n_samples * ONE > given.config.gates.sample_cap * usual.samples,
             climbed=climbs * (last_measures(given, c.index).get(CLIMBED, 0) + 1),

@@ -6,17 +6,20 @@ those of `consensus.vector.doubts`. Rules:
   reversed;
 - an update that was not scored has its author's last score, for LONGEST_WAIT rounds. A score is no lower than
   more than f validators have said;
-- an update **descends** if its response is negative, and it is short or not straight against the model's
-  progress (`consensus.vector.unlike`). Under `top_k` nothing shows that;
+- an update **descends** if its response is negative, and it is not straight against the model's progress
+  (`consensus.vector.unlike`). Under `top_k` nothing shows that;
 - V8 rejects an update that is scored below `score_floor`, a **doubtful** one below minus `regret_limit`, and
   a reversed one below HARMLESS unless it descends;
-- any other reversed update is **set aside**, unless it descends and has no harmful score: it has no weight,
+- any other reversed update is **set aside**, unless it descends and is harmless: it has no weight,
   and its author's reputation stays as it is. V7 rejects it if earlier rejections gave its author a bad name;
 - if a small member's update descends, and is the only doubtful one or far longer than all others, it **stands
   apart**. It is not rejected, set aside or clipped;
 - if the updates that are left hold no more than half of the influence, nothing is usual, and the gates
   abstain. So they abort no round;
 - neither update of a pair (`RoundInput.is_pair`) is rejected or set aside.
+
+Before rules 9, a SHORT update descends in any direction, and one that descends needs no score if another has
+one.
 
 Internal: it may change in any release.
 """
@@ -29,7 +32,7 @@ from math import isqrt
 from typing import Final
 
 from ledgerfed.consensus.collusion import scores_of
-from ledgerfed.consensus.round_input import RoundInput, last_measures, measured
+from ledgerfed.consensus.round_input import Candidate, RoundInput, last_measures, measured
 from ledgerfed.consensus.scores import ScorerWeights
 from ledgerfed.consensus.vector.direction import has_bad_name
 from ledgerfed.consensus.vector.doubts import CLIMBED, LAST_SCORE, LONGEST_WAIT, WAITED, Doubt, doubts
@@ -57,58 +60,77 @@ APART: Final = 3 * ONE // 2
 class Findings:
     """The `verdicts` without weights by index, the updates that are set `aside`, and those that are `unlike`.
 
-    Agreed sizes count in full for the `harmless` ones.
+    Agreed sizes count in full for the `harmless` ones. The `major` members that do not climb are not damped.
     """
 
     verdicts: dict[int, Verdict]
     unlike: Unlike
     harmless: frozenset[int]
     aside: frozenset[int] = frozenset()
+    major: frozenset[int] = frozenset()
 
 
 def findings(given: RoundInput, found: Survey, scorer_weights: ScorerWeights) -> Findings:
     """Return what the gates V7 and V8 find."""
     against, influence = doubts(given, found), found.usual.influence
-    verdicts, scores = {}, {}
-    for c in found.passed:
-        verdict = with_scores(given, c, found.usual, found.directions[c.index], scorer_weights)
-        if _has_one_judge(given, c.index):
-            verdict = replace(verdict, score=None, heard=())
-        kept = _remembered(given, verdict) | {CLIMBED: against[c.index].climbed}
-        verdicts[c.index] = replace(verdict, measures=measured(dict(verdict.measures) | kept))
-        scores[c.index] = kept.get(LAST_SCORE)
+    verdicts = {c.index: _scored(given, found, c, against[c.index], scorer_weights) for c in found.passed}
+    scores = {index: dict(verdict.measures).get(LAST_SCORE) for index, verdict in verdicts.items()}
     harmless = frozenset(index for index, score in scores.items() if score is not None and score >= HARMLESS)
+    major = frozenset(index for index in found.major if not against[index].climbed)
+    all_pass = Findings(verdicts, Unlike(frozenset()), harmless, major=major)
     if given.is_pair(influence):
-        return Findings(verdicts, Unlike(frozenset()), harmless)
-    is_scored = any(verdict.score is not None for verdict in verdicts.values())
+        return all_pass
+
     lengths = {c.index: isqrt(c.square) * ONE // room(given, c, found.usual.samples) for c in found.passed}
     descending = {index for index in verdicts if _descends(given, found, index, lengths[index])}
-    passing = {i for i in descending if i in harmless or (scores[i] is None and is_scored)}
-    aside = {index for index in verdicts if against[index].is_reversed} - passing
-    reasons = {i: Reason.REVERSED for i in aside if has_bad_name(given, i)}
-    for index, score in scores.items():
-        doubt, is_fresh = against[index], verdicts[index].score is not None
-        if doubt.is_no_descent:
-            reasons[index] = Reason.REVERSED
-        elif score is not None and (is_fresh or doubt.is_doubtful):
-            is_harmful = score < _floor(given, doubt, descends=index in descending)
-            reasons |= {index: Reason.LOW_SCORE} if is_harmful else {}
-    aside -= reasons.keys()
+    passing = descending & harmless
+    if not given.rules.has_fewer_exceptions and any(v.score is not None for v in verdicts.values()):
+        passing |= {index for index in descending if scores[index] is None}
+    suspects = {index for index in verdicts if against[index].is_reversed} - passing
+    reasons = {
+        index: reason
+        for index, verdict in verdicts.items()
+        if (reason := _reason(given, verdict, against[index], index in descending, index in suspects))
+    }
+
     spared = _standing_apart(found, against, {i: lengths[i] for i in lengths if influence[i]})
     if spared is None or spared not in descending or scores[spared] == -ONE:
         spared = None
-    excused = frozenset(index for index in (*reasons, *aside) if index == spared)
-    out = {*reasons, *aside} - excused
+    excused = frozenset(index for index in (*reasons, *suspects) if index == spared)
+    out = {*reasons, *suspects} - excused
     if 2 * sum(influence[index] for index in out) >= sum(influence.values()):
-        return Findings(verdicts, Unlike(frozenset()), harmless)
-    verdicts |= {i: replace(verdicts[i], reason=why) for i, why in reasons.items() if i in out}
-    return Findings(verdicts, Unlike(excused, spared), harmless, frozenset(aside - excused))
+        return all_pass
+    rejected = {index: replace(verdicts[index], reason=why) for index, why in reasons.items() if index in out}
+    aside = frozenset(out - reasons.keys())
+    return Findings(verdicts | rejected, Unlike(excused, spared), harmless, aside, major)
+
+
+def _scored(given: RoundInput, found: Survey, c: Candidate, doubt: Doubt, weights: ScorerWeights) -> Verdict:
+    """Return the verdict that admits an update, with its score and what the next round must remember."""
+    verdict = with_scores(given, c, found.usual, found.directions[c.index], weights)
+    if _has_one_judge(given, c.index):
+        verdict = replace(verdict, score=None, heard=())
+    kept = _remembered(given, verdict) | {CLIMBED: doubt.climbed}
+    return replace(verdict, measures=measured(dict(verdict.measures) | kept))
+
+
+def _reason(
+    given: RoundInput, verdict: Verdict, doubt: Doubt, descends: bool, is_suspect: bool
+) -> Reason | None:
+    """Return why an update is rejected, if it is; a suspect one is otherwise set aside."""
+    if doubt.is_no_descent:
+        return Reason.REVERSED
+    score = dict(verdict.measures).get(LAST_SCORE)
+    score_counts = verdict.score is not None or doubt.is_doubtful
+    if score is not None and score_counts and score < _floor(given, doubt, descends=descends):
+        return Reason.LOW_SCORE
+    return Reason.REVERSED if is_suspect and has_bad_name(given, verdict.index) else None
 
 
 def _descends(given: RoundInput, found: Survey, index: int, length: int) -> bool:
     """Return whether an update looks like descent on a loss; error feedback makes any response negative."""
     bearing, training = found.bearings[index], given.config.training
-    is_short = length * ONE < SHORT * found.usual.norm
+    is_short = length * ONE < SHORT * found.usual.norm and not given.rules.has_fewer_exceptions
     is_dense = training is not None and training.top_k == ONE
     return is_dense and bearing.response < 0 and (is_short or bearing.cosine > HOSTILE)
 

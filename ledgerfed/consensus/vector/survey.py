@@ -16,7 +16,7 @@ from ledgerfed.consensus.vector.course import Bearing, Course
 from ledgerfed.consensus.vector.direction import Direction
 from ledgerfed.consensus.vector.judging import reversals
 from ledgerfed.consensus.vector.running import Statistics
-from ledgerfed.consensus.vector.sizes import within_size
+from ledgerfed.consensus.vector.sizes import major, within_size
 from ledgerfed.consensus.vector.weights import Usual, for_a_pair, usual_of
 from ledgerfed.consensus.weights import influences
 
@@ -34,6 +34,7 @@ class Survey:
     bearings: Mapping[int, Bearing]
     usual: Usual
     directions: Mapping[int, Direction]
+    major: frozenset[int]
 
 
 def survey(given: RoundInput, passed: Sequence[Candidate]) -> Survey:
@@ -52,4 +53,5 @@ def _surveyed(given: RoundInput, candidates: tuple[Candidate, ...]) -> Survey:
     usual = usual_of(passed, {index: value * bearings[index].is_new for index, value in earned.items()})
     if given.is_pair(passed):
         usual = for_a_pair(given, usual)
-    return Survey(passed, statistics, course, bearings, usual, reversals(given, passed, usual, bearings))
+    directions = reversals(given, passed, usual, bearings)
+    return Survey(passed, statistics, course, bearings, usual, directions, major(given, passed))

@@ -12,6 +12,7 @@ Rules:
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
 - from rules 8, centered clipping gives all updates the same part if none would have less than EVEN of the
   largest. It would damp half of them in any round, and so the members with rare classes;
+- centered clipping gives a major member (`consensus.vector.sizes`) the largest part, unless it climbs;
 - unlocked examples count in full. Among three or more, that raises no share beyond the sum of all but the two
   largest, which is less than half; before rules 8, nor beyond a third;
 - under the mean and centered clipping, the spared update (`consensus.vector.unlike`) has at least the weight
@@ -61,7 +62,7 @@ class Leeway:
     """The `examples` that agreed sizes unlock by index, the `spared` update, and the running `statistics`.
 
     An `unscored` update gets no longer norm for its examples: its author's last one may have been a bait.
-    Room grows from the Q16 multiple `ordinary` of the usual examples on.
+    Room grows from the Q16 multiple `ordinary` of the usual examples on. The `major` ones are not damped.
     """
 
     examples: Mapping[int, int] = field(default_factory=dict)
@@ -69,6 +70,7 @@ class Leeway:
     statistics: Statistics = field(default_factory=Statistics)
     unscored: frozenset[int] = frozenset()
     ordinary: int = ONE
+    major: frozenset[int] = frozenset()
 
     def room(self, index: int, usual: Usual) -> int:
         """Return the Q16 factor on the longest norm of an update."""
@@ -154,8 +156,10 @@ def _parts(
         for row, (own, ours) in zip(products, factors, strict=True)
     ]
     parts = rule_weights(rule, clipped, hostile, range(len(voters)))
-    is_even = rule is Rule.CENTERED_CLIPPING and min(parts) * ONE >= EVEN * max(parts)
-    return [1] * len(parts) if is_even and given.rules.needs_harm else parts
+    if rule is not Rule.CENTERED_CLIPPING or not given.rules.needs_harm:
+        return parts
+    raised = [max(parts) if c.index in leeway.major else part for c, part in zip(voters, parts, strict=True)]
+    return [1] * len(raised) if min(raised) * ONE >= EVEN * max(raised) else raised
 
 
 def _shares(

@@ -6,7 +6,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.audit.results.network_credit import AS_UNLIKE, LOST, Claim, cautions, was_excused, why_unearned
+from ledgerfed.audit.results.network_credit import (
+    AS_UNLIKE,
+    LOST,
+    REMEDIES,
+    Claim,
+    cautions,
+    was_excused,
+    why_unearned,
+)
 from ledgerfed.membership.epochs import as_registered
 from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
 from ledgerfed.membership.size_notes import vote_for
@@ -29,6 +37,7 @@ class SizeNotes:
         self._sizes: tuple[str, ...] = ()
         self._claims: dict[tuple[int, bool], Claim] = {}
         self._excused: set[int] = set()
+        self._advised: set[tuple[int, str]] = set()
         self._giants: set[str] = set()
 
     def look(self, chain: ChainView) -> None:
@@ -58,7 +67,9 @@ class SizeNotes:
         for verdict in (one for one in manifest.verdicts if one.index in names):
             name, claim = names[verdict.index], Claim.of(verdict)
             if why := why_unearned(verdict):
-                yield "round", f"{name} earned {LOST[why]}: it sent {why}"
+                advice = f". {REMEDIES[why]}" * ((verdict.index, why) not in self._advised)
+                self._advised.add((verdict.index, why))
+                yield "round", f"{name} earned {LOST[why]}: it sent {why}{advice}"
             if was_excused(verdict) and verdict.index not in self._excused:
                 self._excused.add(verdict.index)
                 yield "note", f"{name} was admitted {AS_UNLIKE}"

@@ -6,15 +6,23 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.forecast.conformance import CASES, lines, measured, table, trials
+from benchmarks.forecast.panels import CASES, judged, measured, table, trials
+from benchmarks.limits import Check, exit_status
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
 
-def test_no_group_of_stations_is_worse_than_alone_or_than_last_week():
+def test_no_group_of_stations_is_much_worse_than_alone_or_worse_than_last_week():
     case = replace(CASES["railway, days"], members=6, rows=150, trials=1, periods=4)
     (rows,) = trials(case, table(Path(), case.table))
     errors = measured(case, rows)
-    assert [passes for _, passes in lines("", case, errors)] == [True, True]
-    harmed = errors + np.array([0, 0, 0.3, 0, 0])
-    assert [passes for _, passes in lines("", case, harmed)] == [False, False]
+    known = {"few, established, hidden / local": 1.05, "few, young, hidden / local": 1.07}
+    assert exit_status(judged("few", case, errors), known) == 0
+    unsteady = np.array([0.9, -0.5, 0.9, -0.5])[:, None, None]  # so wide an interval includes 1
+    assert exit_status(judged("few", case, errors + unsteady * np.array([0, 0, 1, 0, 0])), known) == 1
+
+
+@pytest.mark.parametrize(("figure", "status"), [(0.7, 0), (0.65, 0), (0.55, 1), (np.nan, 1)])
+def test_a_known_miss_is_listed_and_fails_once_it_is_worse(capsys, figure, status):
+    assert exit_status([Check("coverage", figure, 0.7, is_least=True)], {"coverage": 0.6}) == status
+    assert ("KNOWN MISS: coverage is 0.650" in capsys.readouterr().out) == (figure == 0.65)

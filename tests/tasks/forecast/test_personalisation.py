@@ -5,9 +5,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ledgerfed.compat.python.forecast_methods import KAPPAS, Shrinkage, shrinkage
 from ledgerfed.data.regression import Information, dequantise, information, noise_about, quantise
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.forecast.model.personalisation import KAPPA, KAPPAS, Shrinkage, shrinkage
+from ledgerfed.tasks.forecast.model.personalisation import KAPPA, shrunk
 
 IDS = {"schema": b"\x01" * 32, "base_model": b"\x02" * 32, "family": b"\x03" * 4}
 Sample = tuple[np.ndarray, np.ndarray]
@@ -68,6 +69,12 @@ def test_every_strength_on_the_path_solves_the_normal_equations() -> None:
         prior = kappa * mean
         expected = np.linalg.solve(infos[0].precision() + prior, infos[0].eta() + prior @ theta)
         np.testing.assert_allclose(found, expected, rtol=1e-8, atol=1e-10)
+
+
+def test_the_personal_coefficients_solve_the_normal_equations() -> None:
+    (own, *_), theta, mean = federation(nodes(2, apart=0.3))
+    expected = np.linalg.solve(own.precision() + KAPPA * mean, own.eta() + KAPPA * mean @ theta)
+    np.testing.assert_allclose(shrunk(own, theta, mean), expected, rtol=1e-8, atol=1e-10)
 
 
 def test_nodes_that_agree_give_evidence_for_a_stronger_prior_than_nodes_that_differ() -> None:
@@ -142,7 +149,7 @@ def test_a_column_that_only_others_have_comes_from_them() -> None:
     X = X.copy()
     X[:, 2] = 0.0
     own = information(X, y, y, 1.0, noise_about(X, y, theta))
-    assert shrinkage(own, theta, mean).personal()[2] == pytest.approx(theta[2], abs=0.05)
+    assert shrunk(own, theta, mean)[2] == pytest.approx(theta[2], abs=0.05)
 
 
 @given(seed=st.integers(0, 2**32 - 1), power=st.floats(0, 7))
@@ -170,7 +177,7 @@ def test_a_prior_that_rounding_made_singular_still_gives_a_forecaster() -> None:
     mean[1], mean[:, 1] = mean[0], mean[:, 0]
     mean[1, 1] = mean[0, 0] * (1 - 1e-13)
     assert np.linalg.eigvalsh(mean).min() < 0
-    found = shrinkage(infos[0], theta, mean).personal()
+    found = shrunk(infos[0], theta, mean)
     assert np.isfinite(found).all()
     assert np.linalg.norm(found - infos[0].theta()) < 1.0
 
@@ -179,4 +186,4 @@ def test_what_is_no_prior_is_refused() -> None:
     infos, theta, _ = federation(nodes(12))
     for wrong in (np.zeros((5, 5)), np.full((5, 5), np.nan)):
         with pytest.raises(InvalidValueError, match="positive diagonal"):
-            shrinkage(infos[0], theta, wrong)
+            shrunk(infos[0], theta, wrong)

@@ -14,7 +14,7 @@ from ledgerfed.data.series.frequency import DAY
 from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.tasks.forecast.defaults import configuration
-from ledgerfed.tasks.forecast.families.chronos import MEDIAN, QUANTILES, Chronos
+from ledgerfed.tasks.forecast.families.chronos import QUANTILES, Chronos, mean_of
 from ledgerfed.tasks.forecast.model import zero_shot as pretrained
 from ledgerfed.tasks.forecast.model.plugins import NONE, AddedModels
 from ledgerfed.tasks.forecast.model.predict import forecast_all
@@ -33,10 +33,10 @@ def test_half_of_a_forecast_and_of_its_band_is_the_pretrained_models(days) -> No
         forecast_all([panel], BASIS, GENESIS, 7, (80,), None, given).found
         for given in (NONE, AddedModels(model))
     )
-    said = model.forecast(panel.target, 7)
+    said = model.forecast(panel.target, 7).clip(0)  # the small model's weights are random
     ends = said[[QUANTILES.index(0.1), QUANTILES.index(0.9)]]
-    np.testing.assert_allclose(both.mean, (own.mean + said[MEDIAN]) / 2, rtol=1e-3)
-    np.testing.assert_allclose(both.alone, (own.alone + said[MEDIAN]) / 2, rtol=1e-3)
+    np.testing.assert_allclose(both.mean, (own.mean + mean_of(said)) / 2, rtol=1e-3)
+    np.testing.assert_allclose(both.alone, (own.alone + mean_of(said)) / 2, rtol=1e-3)
     np.testing.assert_allclose(both.bands[80], (np.array(own.bands[80]) + ends) / 2, rtol=1e-3)
     assert (both.parts[0].name, both.parts[0].weight) == ("chronos-2", 0.5)
 

@@ -97,8 +97,8 @@ class Chronos:
             x = x + self._attended(self._normed(x, over_time), over_time, hidden[:, None, None], turns)
             across = self._normed(x, over_group).transpose(1, 0, 2)
             x = x + self._attended(across, over_group, hidden.T[:, None, None]).transpose(1, 0, 2)
-            inner = np.maximum(self._normed(x, alone) @ self._weights[f"{alone}.mlp.wi.weight"].T, 0)
-            x = x + inner @ self._weights[f"{alone}.mlp.wo.weight"].T
+            inner = np.maximum(self._linear(self._normed(x, alone), f"{alone}.mlp.wi"), 0)
+            x = x + self._linear(inner, f"{alone}.mlp.wo")
         return self._normed(x, "encoder.final")
 
     def _attended(
@@ -107,7 +107,7 @@ class Chronos:
         """Return the result of attention: for each of x [n, items, width] a weighted mean over its row."""
 
         def heads(part: str) -> Singles:
-            values = x @ self._weights[f"{name}.self_attention.{part}.weight"].T
+            values = self._linear(x, f"{name}.self_attention.{part}")
             return values.reshape(*x.shape[:2], -1, _HEAD).transpose(0, 2, 1, 3)
 
         asked, offered = heads("q"), heads("k")
@@ -117,7 +117,12 @@ class Chronos:
         shares = np.exp(scores - scores.max(axis=-1, keepdims=True))
         shares /= shares.sum(axis=-1, keepdims=True)
         taken = (shares @ heads("v")).transpose(0, 2, 1, 3).reshape(*x.shape[:2], -1)
-        return np.asarray(taken @ self._weights[f"{name}.self_attention.o.weight"].T)
+        return self._linear(taken, f"{name}.self_attention.o")
+
+    def _linear(self, x: Singles, name: str) -> Singles:
+        """Return x [..., width] times a matrix, in one product; numpy would make one for each slice of x."""
+        product = self._weights[f"{name}.weight"] @ x.reshape(-1, x.shape[-1]).T
+        return np.asarray(product.T.reshape(*x.shape[:-1], -1))
 
     def _normed(self, x: Singles, name: str) -> Singles:
         size = np.sqrt(np.mean(x * x, axis=-1, keepdims=True) + np.float32(1e-6))
@@ -127,12 +132,19 @@ class Chronos:
 
     def _perceptron(self, x: Singles, name: str) -> Singles:
         def layer(values: Singles, part: str) -> Singles:
-            weights = self._weights
-            return np.asarray(
-                values @ weights[f"{name}.{part}_layer.weight"].T + weights[f"{name}.{part}_layer.bias"]
-            )
+            stem = f"{name}.{part}_layer"
+            return np.asarray(self._linear(values, stem) + self._weights[f"{stem}.bias"])
 
         return layer(np.maximum(layer(x, "hidden"), 0), "output") + layer(x, "residual")
+
+
+def mean_of(quantiles: Floats) -> Floats:
+    """Return the mean of a distribution with these `QUANTILES` [21, steps], float64 [steps].
+
+    It is the area under them. The outermost hundredths count as their inner ends.
+    """
+    edges = np.concatenate([[0.0], np.convolve(QUANTILES, [0.5, 0.5], "valid"), [1.0]])
+    return np.asarray(np.diff(edges) @ quantiles)
 
 
 def _units(seen: Floats) -> tuple[Floats, Floats]:

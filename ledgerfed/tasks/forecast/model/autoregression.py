@@ -3,14 +3,13 @@
 Rules:
 - forecasts on lags are recursive. They never explode, their trend is damped (`forecast.model.damping`), and
   they are corrected by their newest errors (`forecast.model.residuals`);
-- a member's own autoregression is mixed with its unit-root form (`forecast.families.least_squares`);
 - observed covariates are forecast, too (`forecast.model.readings`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cache
 from typing import ClassVar, Final
 
@@ -21,7 +20,7 @@ from ledgerfed.data.series import Panel
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.data.series.closed_days import still_closed
 from ledgerfed.errors import FitError
-from ledgerfed.tasks.forecast.families.least_squares import Linear, Staying, stay
+from ledgerfed.tasks.forecast.families.least_squares import Linear
 from ledgerfed.tasks.forecast.families.trends import ERROR_FADES, faded
 from ledgerfed.tasks.forecast.model.damping import damped
 from ledgerfed.tasks.forecast.model.multistep import observed_effect, paths, response
@@ -29,7 +28,6 @@ from ledgerfed.tasks.forecast.model.readings import readings_of
 from ledgerfed.tasks.forecast.model.residuals import corrected
 from ledgerfed.tasks.forecast.model.training.local import PreparedSeries, own_family
 
-_NEGLIGIBLE: Final = 1e-3
 _HARMLESS: Final = 1e-4
 """By how much forecasts may grow within the longest lag, so that a unit root counts as stable."""
 _HALVINGS: Final = 16
@@ -78,7 +76,6 @@ class FittedLinear:
     names: tuple[str, ...]
     trained: int
     given: Circumstances
-    staying: Staying | None = None
 
     def one_step(self, design: Design) -> Floats:
         """Return the forecasts one row ahead, float64 [T]."""
@@ -89,22 +86,14 @@ class FittedLinear:
         expected = None if self.given.expected is None else self.given.expected(steps)
         if design.basis.ahead:
             return paths(design, self.theta, steps, expected=expected)
-
-        def recursive(theta: Floats) -> Floats:
-            return damped(
-                paths(design, theta, steps, self.given.closed, expected), design, theta, self.trained
-            )
-
+        found = paths(design, self.theta, steps, self.given.closed, expected)
+        found = damped(found, design, self.theta, self.trained)
         lasting = faded(response(design.basis, self.theta, steps), ERROR_FADES)
-        found = corrected(recursive(self.theta), self.given.informed(design.y), lasting, self.trained)
-        if self.staying is None or self.staying.share < _NEGLIGIBLE:
-            return found
-        return np.asarray(found + self.staying.share * (recursive(self.staying.theta) - found))
+        return corrected(found, self.given.informed(design.y), lasting, self.trained)
 
     def described(self) -> dict[str, float]:
-        """Return the coefficients that are not 0, and the share of the unit-root form."""
-        found = {name: value for name, value in zip(self.names, self.theta.tolist(), strict=True) if value}
-        return found if self.staying is None else found | {"unit root": self.staying.share}
+        """Return the coefficients that are not 0."""
+        return {name: value for name, value in zip(self.names, self.theta.tolist(), strict=True) if value}
 
     def effects(self, design: Design, steps: int) -> tuple[Floats, Floats]:
         """Return what covariates add to each row, float64 [T], and forecasts of that, [T] or [steps, T]."""
@@ -126,12 +115,8 @@ class Autoregression:
     def fit(self, design: Design) -> FittedLinear:
         """Return the least-squares fit; FitError: there are too few rows."""
         theta, trained = coefficients(design), len(design.y)
-        if design.basis.ahead:
-            return FittedLinear(theta, design.basis.names, trained, self.given)
-        staying = stay(design, theta, trained)
-        staying = replace(staying, theta=without_explosion(design, staying.theta, trained))
-        theta = without_explosion(design, theta, trained)
-        return FittedLinear(theta, design.basis.names, trained, self.given, staying)
+        theta = theta if design.basis.ahead else without_explosion(design, theta, trained)
+        return FittedLinear(theta, design.basis.names, trained, self.given)
 
 
 def coefficients(design: Design) -> Floats:

@@ -32,6 +32,12 @@ _BEFORE: Final = 8
 """A level shift is sought between the `_NEWEST` seasons and so many before them."""
 _MORE: Final = 1.5
 """How many times the largest earlier change the newest one must be."""
+_OFTEN, _NEAR_ZERO = 0.05, 0.25
+"""So large a share of rows is absent, and the least value is so small a share of the median."""
+MAY_BE_ZEROS: Final = (
+    "many rows are absent, and no value is 0. They count as unknown, so the forecast is too high if they "
+    "were zeros, such as days without a sale; then give --agg sum (in Python, agg='sum')"
+)
 
 
 def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Iterator[str]:
@@ -51,6 +57,8 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
     if (missing := _missing(panel, basis, closed, late)).size:
         first = panel.frequency.label(missing[0])
         yield f"{missing.size} of the newest values are missing, from {first} on; older ones stand in"
+    if _may_lack_zeros(panel, closed):
+        yield MAY_BE_ZEROS
     yield from shortfalls(panel, basis, ahead)
     yield from _late_readings(panel, basis)
     yield from never_met(panel, ahead)
@@ -94,6 +102,14 @@ def _missing(panel: Panel, basis: Basis, closed: ClosedDays, late: int) -> Times
     rows = np.concatenate([rows, np.arange(len(known) - late, len(known))])
     times = known.times[rows[~closed.rows(known)[rows]]]
     return times if panel.zone is None else times[~panel.zone.skips(times)]
+
+
+def _may_lack_zeros(panel: Panel, closed: ClosedDays) -> bool:
+    """Return whether many rows lack a value, while the others come close to zero and never reach it."""
+    rows = np.flatnonzero(~np.isnan(panel.target))
+    values, is_due = panel.target[rows], ~closed.rows(panel)[rows[0] : rows[-1] + 1]
+    is_near = values.min() == 1 or 0 < values.min() < _NEAR_ZERO * np.median(values)
+    return bool(is_near and np.isnan(panel.target[rows[0] : rows[-1] + 1])[is_due].mean() >= _OFTEN)
 
 
 def _late_readings(panel: Panel, basis: Basis) -> Iterator[str]:

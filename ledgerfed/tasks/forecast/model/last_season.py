@@ -3,6 +3,9 @@
 Rules:
 - the season is the longest of the calendar that the series has had twice, or a single row. An unusual day is
   neither repeated nor judged (`forecast.model.unusual_days`);
+- the value is repeated less its profile, and gets that of its new row (`forecast.model.views`). So a known
+  peak is neither missed nor repeated. It is never repeated onto a row with other flags;
+- in daily rows it acts only while the level has moved (`has_moved`): a few bad days are no shift;
 - both are judged at each origin by their absolute errors as shares of the level, over about half a season
   and seven rows at least. In a week of shorter rows, the errors of that day last week count as much again;
 - where the season is a week or less, and the level much further from the usual one than it tends to be,
@@ -18,6 +21,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import numpy as np
@@ -25,8 +29,10 @@ import numpy as np
 from ledgerfed.data.regression.design import back
 from ledgerfed.data.regression.short_term import recent_mean
 from ledgerfed.data.series import Panel
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.data.series.frequency import Frequency, Rule
+from ledgerfed.tasks.forecast.families.robust_profile import median
+from ledgerfed.tasks.forecast.families.univariate import TINY, lagged
 from ledgerfed.tasks.forecast.model.idle_rows import idle_rows
 from ledgerfed.tasks.forecast.model.own_models import Combined
 from ledgerfed.tasks.forecast.model.residuals import fading
@@ -44,6 +50,10 @@ _SOONER: Final = 3.5
 """How many times sooner the newest errors are forgotten."""
 _SEASONS: Final = 52
 """About so many make the usual level."""
+MOVED, _RARELY = 0.2, 6.0
+_YOUNG: Final = 6
+_USUAL_WEEKS: Final = 20
+"""So many weeks before the last two give a weekday's usual value."""
 SHORTEST_MEMORY: Final = 7
 """A shorter season remembers errors as long as one of so many rows."""
 
@@ -52,15 +62,20 @@ def with_last_season(
     together: Combined, alone: Combined, panel: Panel, view: View
 ) -> tuple[Combined, Combined]:
     """Return the forecasts of a series with the federation and without; `view` is its member's own."""
-    seen = view.seen
+    seen, steps = view.seen, len(alone.paths)
     past = panel.target[:seen]
     if idle_rows(past, panel.frequency.cycles, seen, 0)[0].all():
         return together, alone
     lag = max((rows for rows in panel.frequency.cycles if 2 * rows < seen), default=1)
     panel = replace(panel, target=view.values) if panel.frequency.within_day else panel
-    naive = earlier_seasons(panel.target, lag, len(alone.paths))
-    local, own_share = _mixed(alone, naive, panel, lag, seen)
-    found, share = (local, own_share) if together is alone else _mixed(together, naive, panel, lag, seen)
+    naive, allowed = view.in_unit(earlier_seasons(view.y, lag, steps)), np.ones((steps, len(panel)))
+    for flag in view.flags * 1.0:
+        naive[earlier_seasons(flag, lag, steps) != flag] = np.nan
+    if panel.frequency.cycles and not panel.frequency.within_day and panel.rule is not Rule.MONTHS:
+        allowed = _at_origins(allowed * has_moved(panel.target, panel.frequency.season, seen))
+    mixed = partial(_mixed, naive=naive, allowed=allowed, panel=panel, lag=lag, seen=seen)
+    local, own_share = mixed(alone)
+    found, share = (local, own_share) if together is alone else mixed(together)
     parts = with_part(found.parts, Part(NAIVE, share, own_share, parameters={"rows": lag}))
     return replace(found, parts=parts), local
 
@@ -70,11 +85,26 @@ def earlier_seasons(values: Floats, lag: int, steps: int) -> Floats:
     return np.array([back(values, lag * -(-ahead // lag)) for ahead in range(1, steps + 1)])
 
 
-def _mixed(found: Combined, naive: Floats, panel: Panel, lag: int, seen: int) -> tuple[Combined, float]:
+def has_moved(values: Floats, week: int, seen: int) -> Booleans:
+    """Return at which days the median of the last week and two days is far from the usual level; bool [T].
+
+    Far is MOVED as a share of the level, and _RARELY times the median distance in the first `seen` rows.
+    A series has no usual level in its first _YOUNG weeks, and all these days count.
+    """
+    usual = median(lagged(values, week, 2 + _USUAL_WEEKS)[2:])
+    apart = 2 * (values - usual) / (np.abs(values) + np.abs(usual) + TINY)
+    away = np.abs(median(lagged(apart, 1, week + 2)))
+    is_young = np.cumsum(~np.isnan(values)) <= _YOUNG * week
+    return np.asarray(is_young | (away > np.fmax(MOVED, _RARELY * median(away[:seen, None]))))
+
+
+def _mixed(
+    found: Combined, naive: Floats, allowed: Floats, panel: Panel, lag: int, seen: int
+) -> tuple[Combined, float]:
     """Return the forecasts with the `naive` ones mixed in, and their mean weight after the `seen` rows."""
 
     def mixed(paths: Floats) -> tuple[Floats, Floats]:
-        shares = _shares(paths, naive, panel.target, lag, panel.frequency)
+        shares = allowed * _shares(paths, naive, panel.target, lag, panel.frequency)
         return np.where(shares > 0, paths + shares * (naive - paths), paths), shares
 
     paths, shares = mixed(found.paths)

@@ -4,6 +4,9 @@ Models give a flag one effect, which is too large at a quiet weekend or at night
 regressed on the usual ones. A slope of 1 is one effect for all; a slope of 0 makes every holiday alike. Where
 the rows do not tell, the effect is a share of the usual value. It is taken out of the series like a season.
 
+One promotion is stronger than another. So each spell of marked rows also has an effect of its own, a random
+effect that is shrunk towards none. Without it, models would take a strong promotion for a new level.
+
 Internal: it may change in any release.
 """
 
@@ -30,18 +33,18 @@ _FEWEST: Final = 10
 
 def marked_effect(
     panel: Panel, seen: int, flags: Booleans, standard: Callable[[Floats], Floats], *, less_mean: bool
-) -> Floats:
-    """Return the effect of `flags`, bool [k, T], on each row, float64 [T], as the first `seen` rows show it.
+) -> tuple[Floats, Floats]:
+    """Return the effect of `flags`, bool [k, T], on each row, and what its spell adds; float64 [T] each.
 
-    It is in the units that `standard` converts to. `less_mean` is for the global model, which brings a mean
-    effect of its own.
+    The first `seen` rows show them. They are in the units that `standard` converts to. `less_mean` is for the
+    global model, which brings a mean effect of its own.
     """
-    found, cycles = np.zeros(len(panel)), panel.frequency.cycles
+    (found, own), cycles = np.zeros((2, len(panel))), panel.frequency.cycles
     if not flags.any() or not cycles or panel.rule is Rule.MONTHS:
-        return found
+        return found, own
     values = np.where(np.arange(len(panel)) < seen, panel.target, np.nan)
     if idle_rows(values[:seen], cycles, seen, 0)[0].all():  # an effect would move the zeros of sparse demand
-        return found
+        return found, own
     usual = _usual(np.where(flags.any(axis=0), np.nan, values), cycles[-1])
     for flag in flags:
         met = flag & (flags.sum(axis=0) == 1) & ~np.isnan(values)
@@ -49,7 +52,20 @@ def marked_effect(
             noise = float(np.nanvar((values - usual)[~flags.any(axis=0)]))
             effect = standard(_marked(values, usual, met, noise)) - standard(usual)
             found[flag] += effect[flag] - less_mean * effect[met].mean()
-    return np.nan_to_num(found)
+            own += _of_spells(flag, np.where(met, standard(values) - standard(usual) - effect, np.nan))
+    return np.nan_to_num(found), own
+
+
+def _of_spells(flag: Booleans, missed: Floats) -> Floats:
+    """Return the random effect of each run of marked rows, float64 [T], from what the flag has `missed`."""
+    spells, known = np.cumsum(np.diff(flag, prepend=False) & flag), ~np.isnan(missed)
+    counts, sums = (np.bincount(spells, one) for one in (known * 1.0, np.nan_to_num(missed)))
+    means, spare = sums / np.maximum(counts, 1), known.sum() - np.count_nonzero(counts)
+    if spare < _FEWEST:  # single days do not tell their own effect from noise
+        return np.zeros(len(flag))
+    noise = np.sum((missed - means[spells])[known] ** 2) / spare
+    between = max(0.0, float(np.mean(means[counts > 0] ** 2 - noise / counts[counts > 0])))
+    return np.asarray((sums * between / (counts * between + noise + TINY))[spells] * flag)
 
 
 def _usual(plain: Floats, week: int) -> Floats:

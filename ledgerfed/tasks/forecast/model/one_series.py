@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import partial
-from statistics import NormalDist
 from typing import Final
 
 import numpy as np
@@ -19,21 +18,19 @@ import numpy as np
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.imputation import last_season
 from ledgerfed.data.series import Panel
-from ledgerfed.data.series.arrays import Booleans, Floats, Times
+from ledgerfed.data.series.arrays import Booleans, Times
 from ledgerfed.data.series.closed_days import ClosedDays, closed_days
 from ledgerfed.data.series.frequency import HOUR
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.tasks.forecast.families.chronos import Chronos
+from ledgerfed.tasks.forecast.model.bands import prediction_intervals
 from ledgerfed.tasks.forecast.model.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.tasks.forecast.model.diagnostics import rows_late
 from ledgerfed.tasks.forecast.model.ensemble import PRETRAINED, Ensemble, add, heaviest_first
-from ledgerfed.tasks.forecast.model.forecaster import Forecaster, trained
-from ledgerfed.tasks.forecast.model.idle_rows import error_sizes, idle_rows
-from ledgerfed.tasks.forecast.model.intervals import excesses, half_widths, telling, trend_doubt
+from ledgerfed.tasks.forecast.model.forecaster import trained
 from ledgerfed.tasks.forecast.model.network import Network, Shared
-from ledgerfed.tasks.forecast.model.own_models import Combined
-from ledgerfed.tasks.forecast.model.result import Bands, Forecast
+from ledgerfed.tasks.forecast.model.result import Forecast
 from ledgerfed.tasks.forecast.model.selection import AUTO
 from ledgerfed.tasks.forecast.model.training.local import until
 from ledgerfed.tasks.forecast.model.zero_shot import pretrained_forecast
@@ -94,7 +91,7 @@ def forecast(
         raise InvalidValueError(
             f"{panel.name!r} lacks readings of a column that its models need, in its newest rows"
         )
-    bands, measured = _bands(member, together, levels)
+    bands, measured = prediction_intervals(member, together, levels)
     combined = Ensemble(mean, own, bands, heaviest_first(together.parts))
     if pretrained is not None:
         combined = add(
@@ -137,36 +134,3 @@ def _next_times(
     if after is not None and after in shown and start - HOUR <= after < start:
         start = after
     return start, shown[shown > start][:steps]
-
-
-def _bands(member: Forecaster, found: Combined, levels: Iterable[float]) -> tuple[Bands, int]:
-    """Return the prediction intervals of the rows after the known ones, and how many were measured.
-
-    Those of idle rows (`forecast.model.idle_rows`), such as all of intermittent demand, begin at the least
-    value, so only errors above the forecast count. Other rows are measured without the idle ones.
-    """
-    steps, frequency, mean = len(found.paths), member.view.basis.frequency, found.coming(member.trained)
-    missed, middle = telling(member.errors(found), frequency), member.standard(mean)
-    known, rows = member.values[: member.trained], missed.shape[1]
-    wider = trend_doubt(missed, frequency, steps, int((~np.isnan(member.values)).sum()))
-    idle, usual = idle_rows(known, frequency.cycles, rows, steps)
-    resting, running = _errors_in(missed, idle[:rows]), _errors_in(missed, ~idle[:rows])
-    sizes, doubt = error_sizes(running, usual), member.view.profile.doubt(steps)
-    bands = {}
-    for level in levels:
-        above, around = (
-            np.pad(measured, (0, steps - len(missed)), mode="edge")
-            for measured in (excesses(resting, level / 100), half_widths(running / sizes[:rows], level / 100))
-        )
-        measured = np.where(idle[rows:], above, around * sizes[rows:])
-        half = np.hypot(wider * measured, NormalDist().inv_cdf(0.5 + level / 200) * doubt)
-        least = np.minimum(np.nanmin(known[-rows:]), mean)
-        lower = np.where(idle[rows:], least, member.in_unit(middle - half))
-        bands[level] = lower, np.maximum(mean, member.in_unit(middle + half))
-    return bands, len(missed)
-
-
-def _errors_in(errors: Floats, rows: Booleans) -> Floats:
-    """Return the `errors` [h, T] with NaN outside these `rows`; all of them if a horizon would have none."""
-    found = np.where(rows, errors, np.nan)
-    return errors if np.isnan(found).all(axis=1).any() else found

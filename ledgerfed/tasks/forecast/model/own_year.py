@@ -5,19 +5,24 @@ Rules:
   new ones, and a regression on the profile says how much of it comes back every year;
 - the profile has parts, from the season's broad shape to single days. Each has a weight between 0 and 1,
   which is 0 unless the regression is sure of it. What they leave is the federation's profile, or none;
-- single days repeat by date, as Christmas does, or by their weekday in the month, as Thanksgiving does;
+- single days repeat by date, as Christmas does, or by their weekday in the month, as Thanksgiving does.
+  Days and weeks also move with Easter (`forecast.model.easter`). These are estimated first, since a peak
+  whose date moves would be smeared over the season's shape;
 - the trend, the weekdays and what covariates explain are no part of it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Final
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from ledgerfed.data.series.arrays import Floats, Integers, Times
 from ledgerfed.data.series.frequency import DAY, WEEK, Frequency
+from ledgerfed.tasks.forecast.model.easter import FEASTS, days_from, orthodox, same_days, western
 
 FEWEST_YEARS: Final = 1.25
 MOST_YEARS: Final = 8
@@ -31,6 +36,8 @@ _SURE: Final = 4.0
 """The squared t statistic up to which a part gets no weight (non-negative garrote: Breiman 1995)."""
 _STANDS_OUT: Final = 3.0
 """A single day counts half if it is so many robust standard deviations away."""
+_AROUND: Final = 21
+"""The days on either side of a special day that give the usual value."""
 
 
 def own_profile(
@@ -43,11 +50,17 @@ def own_profile(
     """
     if has_few_years(values, frequency):
         return prior
-    rest = _unexplained(values - _trend(_without_gaps(values, times, frequency), frequency.year), explaining)
+    level = values - _trend(_without_gaps(values, times, frequency), frequency.year)
+    days, rest = np.zeros(len(values)), _unexplained(level, explaining)
+    for _ in range(3):  # at first, a flag of holidays has taken a part of their effect
+        days = _special_days(rest + days, times, frequency)
+        if not days.any():
+            break
+        rest = _unexplained(level - days, explaining)
     others = _aligned_years(rest, times, frequency)
     mean, beyond = _mean(others) - prior, rest - prior
-    parts = np.column_stack([*_smooth_parts(beyond, mean, frequency), *_single_days(rest, times, frequency)])
-    return np.asarray(prior + parts @ _weights(parts, np.where(np.isnan(mean), np.nan, beyond)))
+    parts = np.column_stack([*_smooth_parts(beyond, mean, frequency)])
+    return np.asarray(prior + days + parts @ _weights(parts, np.where(np.isnan(mean), np.nan, beyond)))
 
 
 def has_few_years(values: Floats, frequency: Frequency) -> bool:
@@ -161,18 +174,38 @@ def _smooth_parts(rest: Floats, mean: Floats, frequency: Frequency) -> Iterator[
             broader = smooth
 
 
-def _single_days(rest: Floats, times: Times, frequency: Frequency) -> Iterator[Floats]:
-    """Yield how far each day stood out in other years, by date and by weekday; weekends apart from others."""
+def _special_days(rest: Floats, times: Times, frequency: Frequency) -> Floats:
+    """Return how far each row stood out in other years, as far as that comes back; float64 [T]."""
+    if frequency.period > WEEK:
+        return np.zeros(len(rest))
+    reach = _AROUND * DAY // frequency.period
+    apart = rest - _median(sliding_window_view(np.pad(rest, reach, constant_values=np.nan), len(rest)))
+    parts = np.transpose([*_single_days(apart, times, frequency), *_moving_feasts(apart, times, frequency)])
+    return np.asarray(parts @ _weights(parts, apart))
+
+
+def _single_days(apart: Floats, times: Times, frequency: Frequency) -> Iterator[Floats]:
+    """Yield how far each day was `apart` in other years, by date and by weekday; weekends by themselves."""
     if frequency.period >= 2 * DAY:
         return
-    apart = rest - _smoothed(rest, _WIDTHS[-1] * DAY / frequency.period)
     working = np.is_busday(times.astype("datetime64[D]"))
     for way in (_same_dates, _same_weekdays):
         others, days = _other_years(apart, way, times, frequency)
-        like = np.where(np.is_busday(days) == working, others, np.nan)
-        median = _median(like)
-        usual = _STANDS_OUT * 1.4826 * np.median(np.abs(median[median != 0])) if median.any() else 1.0
-        yield median**3 / (median**2 + usual**2)
+        yield _standing_out(_median(np.where(np.is_busday(days) == working, others, np.nan)))
+
+
+def _moving_feasts(apart: Floats, times: Times, frequency: Frequency) -> Iterator[Floats]:
+    """Yield how far the rows near each feast were `apart` in other years, by both calendars."""
+    for easter in (western, orthodox):
+        others = _other_years(apart, partial(same_days, easter), times, frequency)[0]
+        median, days = _standing_out(_median(others)), days_from(easter, times)
+        yield from (median * ((first <= days) & (days <= last)) for first, last in FEASTS)
+
+
+def _standing_out(distances: Floats) -> Floats:
+    """Return the large distances as they are, and the usual ones as next to nothing."""
+    usual = _STANDS_OUT * 1.4826 * np.median(np.abs(distances[distances != 0])) if distances.any() else 1.0
+    return np.asarray(distances**3 / (distances**2 + usual**2))
 
 
 def _median(values: Floats) -> Floats:

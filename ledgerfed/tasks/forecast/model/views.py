@@ -54,7 +54,7 @@ _MOST_VARIANCE: Final = 2.0
 class View:
     """A `panel` less its `profile`, of which the first `seen` rows may be trained on.
 
-    `notes` say which of its values were replaced.
+    `flags` are the rows that each flag marks, bool [k, T]. `notes` say which of its values were replaced.
     """
 
     panel: Panel
@@ -62,6 +62,7 @@ class View:
     scale: Standardisation
     profile: Profile
     seen: int
+    flags: Booleans
     notes: tuple[str, ...] = ()
 
     @property
@@ -130,20 +131,23 @@ def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | N
         return replace(series, target=target_in_unit(standard(series.target) - effect, basis, scale))
 
     days = usual_days(panel, seen, np.asarray(flags.any(axis=0)))
-    marked = marked_effect(panel, seen, flags, standard, less_mean=model is not None)
+    marked, spells = marked_effect(panel, seen, flags, standard, less_mean=model is not None)
     bent, on_bends = bent_effect(aligned, basis, standard(days.target) - marked, seen)
     marked = marked + bent
     today = np.nan_to_num(standard(days.today) - standard(days.usual))
-    yearly = yearly_profile(less(aligned, marked), basis, scale, seen, model)
-    profile = replace(yearly, values=yearly.values + marked + today, guessed=today)
+    yearly = yearly_profile(less(aligned, marked + spells), basis, scale, seen, model)
+    # Only the rows to come get their spell's effect: past errors would be flattered by it.
+    ahead = spells * (np.arange(len(panel)) >= seen)
+    profile = replace(yearly, values=yearly.values + marked + today + ahead, guessed=today)
     rest = replace(panel, target=np.where(today != 0, panel.target, days.target))
     waveless = VARIATION in basis.calendar or yearly.values.any()
     return View(
-        less(rest, profile.values),
+        less(rest, profile.values + spells - ahead),
         basis.without_year() if waveless else basis,
         scale,
         profile,
         seen,
+        flags,
         days.notes + on_bends,
     )
 

@@ -3,7 +3,6 @@
 Rules:
 - the profile is that of the series' own years (`forecast.model.own_year`), shrunk towards the federation's
   (`forecast.model.shared_year`). Forecasts without the federation shrink it towards none;
-- intermittent demand has no profile of its own, which would move its zeros;
 - only the rows that are trained on shape the profile.
 """
 
@@ -20,7 +19,6 @@ from ledgerfed.data.regression.design import standardised_target
 from ledgerfed.data.series import Panel, Standardisation
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.tasks.forecast.families.intermittent import is_intermittent
 from ledgerfed.tasks.forecast.model.own_year import has_few_years, own_profile
 from ledgerfed.tasks.forecast.model.shared_year import shared_profile
 
@@ -67,7 +65,7 @@ def yearly_profile(
     values = np.where(np.arange(len(aligned)) < seen, standardised_target(aligned, basis, scale), np.nan)
     known, few = ~np.isnan(values), has_few_years(values, frequency)
     shared = found = found if model is None else shared_profile(values, aligned.times, basis, model, scale)
-    if not few and not is_intermittent(aligned.target[:seen]):
+    if not few:
         found = own_profile(values, aligned.times, frequency, _explaining(aligned, basis, scale), shared)
     borrowed = bool(shared.any() and known.sum() < YOUNG * frequency.year)
     return Profile(found - found[known].mean(), borrowed, few and bool(np.ptp(shared) > NOTABLE))

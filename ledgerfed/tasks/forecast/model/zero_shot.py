@@ -23,7 +23,7 @@ from ledgerfed.data.series import Panel, Standardisation, align
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import is_same_file, replace_file, require_spared
-from ledgerfed.tasks.forecast.families.chronos import QUANTILES, Chronos
+from ledgerfed.tasks.forecast.families.chronos import QUANTILES, Chronos, mean_of
 from ledgerfed.tasks.forecast.model.candidates import Candidates
 from ledgerfed.tasks.forecast.model.result import ModelForecast
 
@@ -97,7 +97,7 @@ def _require_known(weights: Path) -> None:
 def pretrained_forecast(
     model: Chronos, candidates: Candidates, steps: int, levels: Iterable[float]
 ) -> ModelForecast:
-    """Return the model's median of a series' last `steps` rows and its intervals, in the target's unit.
+    """Return the model's mean of a series' last `steps` rows and its intervals, in the target's unit.
 
     The effect of observed covariates is subtracted before and added after. There are no intervals then: the
     model's would lack the uncertainty of that effect.
@@ -111,7 +111,7 @@ def pretrained_forecast(
         return forecast_in_unit(quantile(said, share) + added, view.basis, view.scale)
 
     bands = {level: (at(0.5 - level / 200), at(0.5 + level / 200)) for level in levels}
-    return ModelForecast(at(0.5), bands if effect is None else None)
+    return ModelForecast(mean_of(np.array([*map(at, QUANTILES)])), bands if effect is None else None)
 
 
 def quantiles_ahead(

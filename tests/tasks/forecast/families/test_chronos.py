@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tasks.forecast.families.chronos import Chronos
+from ledgerfed.tasks.forecast.families.chronos import QUANTILES, Chronos, mean_of
 
 SMALL = Path(__file__).parent / "chronos"
 CASES = json.loads((SMALL / "forecasts.json").read_text())
@@ -36,3 +36,10 @@ def test_another_file_is_named(tmp_path, data) -> None:
     (tmp_path / "file").write_bytes(data)
     with pytest.raises(InvalidValueError, match="is no model that ledgerfed can read"):
         Chronos.read(tmp_path / "file")
+
+
+def test_the_mean_of_skewed_quantiles_is_not_their_median() -> None:
+    from scipy.stats import lognorm
+
+    quantiles = lognorm.ppf(np.array(QUANTILES)[:, None], [0.1, 0.8])
+    np.testing.assert_allclose(mean_of(quantiles), lognorm.mean([0.1, 0.8]), rtol=0.02)

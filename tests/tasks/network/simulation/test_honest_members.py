@@ -9,13 +9,14 @@ import pytest
 from support.network.networks import SignFlipper, TinyClient, tiny_clients, tiny_run
 
 import ledgerfed as lf
+from benchmarks.limits import exit_status
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.score import GATED, ONE
 
 sys.path.append(str(Path(__file__).parents[4] / "benchmarks" / "network"))
-from network_conformance import MOST_EVALUATIONS, MOST_LOST, under_ledgerfed
-from network_conformance_members import LAST_ROUNDS, Case, points
+from network_conformance import MOST_EVALUATIONS, MOST_LOG_LOSS, MOST_LOST, Measured, judged, under_ledgerfed
+from network_conformance_members import Case, Member, Rows, merits
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
@@ -29,14 +30,14 @@ def fedavg(case, rounds):
             np.average(layer, axis=0, weights=sizes).astype(np.float32)
             for layer in zip(*trained, strict=True)
         ]
-        found.append(points(model, test))
-    return np.mean(found[-LAST_ROUNDS:])
+        found.append(model)
+    return merits(found, test)
 
 
 def test_skewed_members_get_fedavgs_result_without_a_rejection():
     case = Case("", "digits", 0, equal=6)
     found = under_ledgerfed(case, 12)
-    assert found.points > fedavg(case, 12) - MOST_LOST
+    assert found.points > fedavg(case, 12)[0] - MOST_LOST[False]
     assert (found.aborted, found.honest) == (0, 0)
     assert found.evaluations < MOST_EVALUATIONS
 
@@ -46,6 +47,55 @@ def test_a_sign_flip_beside_a_giant_is_rejected_and_nobody_else():
     assert (found.aborted, found.honest, found.outranked) == (0, 0, False)
     assert found.attackers > 50
     assert found.evaluations <= MOST_EVALUATIONS
+
+
+class UnlikeRates:
+    """Five generated sites. The first has half of the rows, and most of its cases are events."""
+
+    def __init__(self, attack="", apart=2):
+        self.attack, self.apart = attack, apart
+
+    def clients(self):
+        rng, sizes = np.random.default_rng(0), [1200, 300, 300, 300, 300]
+        first = [a.astype("f4") for a in (rng.normal(0, 0.3, (12, 32)), np.zeros(32), *np.zeros((1, 32, 2)))]
+        first.append(np.zeros(2, "f4"))
+        x = rng.normal(size=(2, sum(sizes), 12)).astype("f4")
+        odds = x[..., :3].sum(axis=2) / 2 + self.apart * np.repeat([1, -1, -1, -1, -1], sizes)
+        y = (rng.logistic(size=odds.shape) < odds).astype(np.int64)
+        parts = np.split(np.arange(sum(sizes)), np.cumsum(sizes)[:-1])
+        sites = [Rows(x[0], y[0]).at(part) for part in parts]
+        made = [Member(rows, first, [0, at], self.attack * (at == 0)) for at, rows in enumerate(sites)]
+        return made, Rows(x[1], y[1])
+
+
+def test_the_largest_site_with_another_event_rate_counts_as_under_fedavg():
+    found = under_ledgerfed(UnlikeRates(), 15)
+    assert found.log_loss < MOST_LOG_LOSS[False] * fedavg(UnlikeRates(), 15)[1]
+    assert (found.aborted, found.honest) == (0, 0)
+
+
+def test_under_rules_8_that_site_is_still_damped():
+    def weight(rules):
+        run = tiny_run(UnlikeRates().clients()[0], rules=rules)
+        return [run.play().verdicts[0].weight / ONE for _ in range(10)][-1]
+
+    assert weight(8) < 0.1 < 0.3 < weight(9)
+
+
+def test_the_largest_site_is_rejected_if_it_reverses_its_updates():
+    found = under_ledgerfed(UnlikeRates("sign flip", apart=0), 15)
+    assert found.attackers > 50
+    assert found.honest == 0
+
+
+def test_the_suite_fails_on_the_loss_under_an_attack():
+    cases = [Case("", "digits", seed, "sign flip") for seed in (0, 1)]
+    runs = [Measured(80, 0.5, 0, 0, 90, False, 2)] * 2
+    statuses = [
+        exit_status(judged(cases, runs, np.array([theirs] * 2)), {})
+        for theirs in ([80, 0.5], [85, 0.5], [80, 0.4])
+    ]
+    assert statuses == [0, 1, 1]
 
 
 def with_noise(client, length):

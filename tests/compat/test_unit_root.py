@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
+from ledgerfed.compat.python.forecast_methods import stay
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.design import Design
-from ledgerfed.tasks.forecast.families.least_squares import stay
 
 ROWS = 300
 BASIS = Basis("y", "", 60, (1, 2))
