@@ -32,8 +32,19 @@ FACTORS = (0.15, 0.4, 0.7, 1.3, 1.85)
 LENGTHS = (1, 5, 10, 20)
 NO_SHIFT, CALM = "no shift", 40
 YEARS = {"development": slice("2001", "2008"), "report": slice("2009", "2016")}
-LIMITS: dict[str, float] = {}
-"""The largest error over last week's value: 3 % above that of the release 13704274."""
+RELEASED = {
+    "the lockdown": 0.840,
+    "the lockdown's first two weeks": 0.929,
+    "a fall": 1.011,
+    "a fall, with a flatter week": 1.035,
+    "a rise": 1.057,
+    "a rise, with a flatter week": 0.932,
+    NO_SHIFT: 0.841,
+    "a fall's first two weeks": 0.819,
+    "a rise's first two weeks": 1.055,
+}
+"""The figures of the release 13704274 on the report part; none may become MOST_WORSE times as large."""
+MOST_WORSE = 1.03
 MOST_LOST = 1.01
 """The largest RMSE of a calm series over that without last season's value."""
 
@@ -49,6 +60,7 @@ class Case:
 def lockdown(directory: Path) -> Iterator[Case]:
     """Yield the pedestrians from each Sunday between 29 March and 31 May 2020, and from five days before."""
     counts = pd.read_csv(directory / "pedestrians.csv", parse_dates=["ds"], index_col="ds")
+    counts = counts.rename(columns={"y": "sensor"})
     origins = {
         "the lockdown": pd.date_range("2020-03-29", "2020-05-31", freq="7D"),
         "the lockdown's first two weeks": pd.date_range("2020-03-16", "2020-03-28", freq="3D"),
@@ -114,7 +126,7 @@ def judged(kind: str, figures: Floats) -> Iterator[Check]:
     low, high = np.percentile(drawn[:, 0] / drawn[:, 1], [2.5, 97.5])
     to_plain = f"{np.exp(lost):.3f}" if kind == NO_SHIFT else ""
     say(kind, len(figures), f"{ours / naive:.3f} ({low:.2f} to {high:.2f})", f"{covered:.0%}", to_plain)
-    yield Check(f"{kind}, over last week's value", ours / naive, LIMITS.get(kind, 9))
+    yield Check(f"{kind}, over last week's value", ours / naive, round(MOST_WORSE * RELEASED[kind], 3))
     if kind == NO_SHIFT:
         yield Check(f"{kind}, over having no rule", np.exp(lost), MOST_LOST)
 

@@ -14,6 +14,7 @@ those of `consensus.vector.doubts`. Rules:
   and its author's reputation stays as it is. V7 rejects it if earlier rejections gave its author a bad name;
 - if a small member's update descends, and is the only doubtful one or far longer than all others, it **stands
   apart**. It is not rejected, set aside or clipped;
+- a major member's update that is admitted with a harmful score is marked as unlike, so that results name it;
 - if the updates that are left hold no more than half of the influence, nothing is usual, and the gates
   abstain. So they abort no round;
 - neither update of a pair (`RoundInput.is_pair`) is rejected or set aside.
@@ -102,6 +103,7 @@ def findings(given: RoundInput, found: Survey, scorer_weights: ScorerWeights) ->
         return all_pass
     rejected = {index: replace(verdicts[index], reason=why) for index, why in reasons.items() if index in out}
     aside = frozenset(out - reasons.keys())
+    excused |= {index for index in major - out - harmless if scores[index] is not None}
     return Findings(verdicts | rejected, Unlike(excused, spared), harmless, aside, major)
 
 

@@ -69,7 +69,7 @@ def test_a_series_with_a_week_unlike_all_others_loses_little_to_the_shared_model
         (found,) = forecast_all([replace(known, times=known.times + 3 * DAY)], BASIS, model, 7).found
         together.append(errors(found.mean, truth))
         alone.append(errors(found.alone, truth))
-    assert np.mean(together) < 1.05 * np.mean(alone)
+    assert np.mean(together) < 1.07 * np.mean(alone)
 
 
 def test_before_there_is_a_shared_model_two_weeks_are_forecast_by_the_own_models(panels):

@@ -74,10 +74,17 @@ def test_the_largest_site_with_another_event_rate_counts_as_under_fedavg():
     assert (found.aborted, found.honest) == (0, 0)
 
 
+def test_a_note_names_that_site_and_says_what_to_check():
+    notes = lf.simulate_network(UnlikeRates().clients()[0], 3).notes
+    (note,) = (one for one in notes if "disagreed" in one)
+    assert note.startswith("'0' was admitted in 3 rounds although its update disagreed with the others.")
+    assert "Check its labels" in note
+
+
 def test_under_rules_8_that_site_is_still_damped():
     def weight(rules):
         run = tiny_run(UnlikeRates().clients()[0], rules=rules)
-        return [run.play().verdicts[0].weight / ONE for _ in range(10)][-1]
+        return np.median([run.play().verdicts[0].weight / ONE for _ in range(10)])
 
     assert weight(8) < 0.1 < 0.3 < weight(9)
 
