@@ -3,8 +3,8 @@
 Rules:
 - the season is the longest of the calendar that the series has had twice, or a single row. An unusual day is
   neither repeated nor judged (`forecast.model.unusual_days`);
-- the value is repeated less its profile, and gets that of its new row (`forecast.model.views`). So a known
-  peak is neither missed nor repeated. It is never repeated onto a row with other flags;
+- where the profile (`forecast.model.views`) of the two rows differs notably, the value is moved by that. So a
+  known peak is neither missed nor repeated. It is never repeated onto a row with other flags;
 - in daily rows it acts only while the level has moved (`has_moved`): a few bad days are no shift;
 - both are judged at each origin by their absolute errors as shares of the level, over about half a season
   and seven rows at least. In a week of shorter rows, the errors of that day last week count as much again;
@@ -38,6 +38,7 @@ from ledgerfed.tasks.forecast.model.own_models import Combined
 from ledgerfed.tasks.forecast.model.residuals import fading
 from ledgerfed.tasks.forecast.model.result import Part, with_part
 from ledgerfed.tasks.forecast.model.views import View
+from ledgerfed.tasks.forecast.model.yearly import NOTABLE
 
 NAIVE: Final = "seasonal_naive"
 WORSE: Final = 1.3
@@ -68,9 +69,7 @@ def with_last_season(
         return together, alone
     lag = max((rows for rows in panel.frequency.cycles if 2 * rows < seen), default=1)
     panel = replace(panel, target=view.values) if panel.frequency.within_day else panel
-    naive, allowed = view.in_unit(earlier_seasons(view.y, lag, steps)), np.ones((steps, len(panel)))
-    for flag in view.flags * 1.0:
-        naive[earlier_seasons(flag, lag, steps) != flag] = np.nan
+    naive, allowed = _repeated(view, lag, steps), np.ones((steps, len(panel)))
     if panel.frequency.cycles and not panel.frequency.within_day and panel.rule is not Rule.MONTHS:
         allowed = _at_origins(allowed * has_moved(panel.target, panel.frequency.season, seen))
     mixed = partial(_mixed, naive=naive, allowed=allowed, panel=panel, lag=lag, seen=seen)
@@ -83,6 +82,19 @@ def with_last_season(
 def earlier_seasons(values: Floats, lag: int, steps: int) -> Floats:
     """Return the value a season or more earlier, known 1 to `steps` rows before, float64 [steps, T]."""
     return np.array([back(values, lag * -(-ahead // lag)) for ahead in range(1, steps + 1)])
+
+
+def _repeated(view: View, lag: int, steps: int) -> Floats:
+    """Return `earlier_seasons` with the profile's peaks moved, and NaN where the flags differ; [steps, T]."""
+    earlier, sizes = earlier_seasons(view.values, lag, steps), np.abs(view.panel.target)
+    change = view.in_unit(earlier_seasons(view.y, lag, steps)) - earlier
+    change *= np.abs(view.profile.values - earlier_seasons(view.profile.values, lag, steps)) > NOTABLE
+    if view.scale.bend is None:  # the profile is an amount at the usual level, and shrinks with a lower one
+        level = recent_mean(sizes, max(lag, SHORTEST_MEMORY)) / (np.nanmean(sizes[: view.seen]) + TINY)
+        change *= np.minimum(1, earlier_seasons(level, lag, steps))
+    for flag in view.flags * 1.0:
+        change[earlier_seasons(flag, lag, steps) != flag] = np.nan
+    return np.asarray(earlier + change)
 
 
 def has_moved(values: Floats, week: int, seen: int) -> Booleans:
