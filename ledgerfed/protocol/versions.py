@@ -101,8 +101,7 @@ class Rules:
     calibrated to all; otherwise they fill in from the model's precision, and neither of the rest holds.
     `spares_major_sites`: a member with over a third of a network's examples is not damped for being unlike
     the others; otherwise centered clipping and gate V7 count members, whatever their sizes.
-    `has_fewer_exceptions`: gates V7 and V8 of a network lack four exceptions, which the docstrings of
-    `consensus.vector` give as "before rules 9".
+    `has_fewer_exceptions`: gates V7 and V8 of a network lack two exceptions (`consensus.vector.harm`).
     """
 
     version: int

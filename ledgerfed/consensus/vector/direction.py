@@ -38,11 +38,15 @@ VOTES: Final = 16
 
 @dataclass(frozen=True, slots=True)
 class Direction:
-    """An update's Q16 shares of agreement with the `progress` and with the `lead`, and the gate's finding."""
+    """An update's Q16 shares of agreement with the `progress` and with the `lead`, and the gate's finding.
+
+    A reversed update `is_backwards` if it is also long, and undoes the progress (`consensus.vector.judging`).
+    """
 
     progress: int = 0
     lead: int = 0
     is_reversed: bool = False
+    is_backwards: bool = False
 
 
 def directions(

@@ -15,9 +15,6 @@ rejects next to nothing. Rules:
 - an update with too few scores is admitted: validators whose clients fail cost nobody else a round. V7, the
   clipping and the rule need no scores;
 - V7 and V8 reject neither update of a pair (`RoundInput.is_pair`): unlike members pull against each other.
-
-Rules 8 call the same updates reversed and long. From rules 9, only `direction` finds an update reversed, and
-no limit on the norm is halved.
 """
 
 from __future__ import annotations
@@ -50,14 +47,12 @@ def reversals(
 ) -> Mapping[int, Direction]:
     """Return the direction of each update that passed the gates V1-V6, by index."""
     found = dict(directions(given, passed, usual.influence))
-    if given.rules.has_fewer_exceptions:
-        return found
     usual_cosine = weighted_median([bearings[i].cosine for i in usual.influence], [*usual.influence.values()])
     for c in passed:
         longest = given.config.gates.trace_cap * room(given, c, usual.samples) * usual.norm >> 32
         goes_backwards = bearings[c.index].cosine < BACKWARDS and usual_cosine > FORWARDS
         if goes_backwards and isqrt(c.square) > longest:
-            found[c.index] = replace(found[c.index], is_reversed=True)
+            found[c.index] = replace(found[c.index], is_reversed=True, is_backwards=True)
     return found
 
 
@@ -91,8 +86,7 @@ def with_scores(
 
 def norm_limit(given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction) -> int:
     """Return the norm beyond which an update is long."""
-    is_halved = direction.progress < AGAINST_PROGRESS and not given.rules.has_fewer_exceptions
-    return _norm_limit(given, candidate, usual) // (2 if is_halved else 1)
+    return _norm_limit(given, candidate, usual) // (2 if direction.progress < AGAINST_PROGRESS else 1)
 
 
 def _norm_limit(given: RoundInput, candidate: Candidate, usual: Usual) -> int:

@@ -25,7 +25,8 @@ from ledgerfed.consensus.weights import influences
 class Survey:
     """The updates that `passed` the gates V1-V6, within their sizes and without their running `statistics`.
 
-    The mappings are by index. An update that is not new has no influence in `usual`.
+    The mappings are by index. An update that is not new has no influence in `usual`. An update that goes
+    backwards is not `major`, whatever its size.
     """
 
     passed: Sequence[Candidate]
@@ -54,4 +55,5 @@ def _surveyed(given: RoundInput, candidates: tuple[Candidate, ...]) -> Survey:
     if given.is_pair(passed):
         usual = for_a_pair(given, usual)
     directions = reversals(given, passed, usual, bearings)
-    return Survey(passed, statistics, course, bearings, usual, directions, major(given, passed))
+    undamped = frozenset(index for index in major(given, passed) if not directions[index].is_backwards)
+    return Survey(passed, statistics, course, bearings, usual, directions, undamped)
