@@ -3,7 +3,7 @@
 `pedestrians.csv` has the daily counts (`ds`, `y`) of one pedestrian sensor in Melbourne, from
 examples/example_pedestrians_covid.csv of github.com/facebook/prophet (MIT). The other shifts are generated,
 and put into a year of four stations of the shipped railway data. The development part has the years before
-2009, and the lockdown is in neither part's choice of constants.
+2009. The rule was revised once after the lockdown's figures had been seen.
 
 A figure is the mean absolute error at horizons 1 to 7 over that of last week's value; each forecast's errors
 count in units of its mean true value. The 95 % intervals are from a bootstrap of federations.

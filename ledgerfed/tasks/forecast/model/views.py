@@ -137,12 +137,12 @@ def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | N
     today = np.nan_to_num(standard(days.today) - standard(days.usual))
     yearly = yearly_profile(less(aligned, marked + spells), basis, scale, seen, model)
     # Only the rows to come get their spell's effect: past errors would be flattered by it.
-    ahead = spells * (np.arange(len(panel)) >= seen)
-    profile = replace(yearly, values=yearly.values + marked + today + ahead, guessed=today)
+    coming = spells * (np.arange(len(panel)) >= seen)
+    profile = replace(yearly, values=yearly.values + marked + today + coming, guessed=today)
     rest = replace(panel, target=np.where(today != 0, panel.target, days.target))
     waveless = VARIATION in basis.calendar or yearly.values.any()
     return View(
-        less(rest, profile.values + spells - ahead),
+        less(rest, profile.values + spells - coming),
         basis.without_year() if waveless else basis,
         scale,
         profile,
