@@ -67,6 +67,9 @@ def demo(
         int | None,
         typer.Option(min=0, max=65535, help=f"With --serve: the port, or 0 for a free one; default: {PORT}."),
     ] = None,
+    consortium: Annotated[
+        bool, typer.Option("--consortium", help="Start four real nodes instead, to try a study in a browser.")
+    ] = False,
 ) -> None:
     """Run and audit three federations on public data.
 
@@ -77,11 +80,22 @@ def demo(
 
     Example: ledgerfed demo --serve  # All three federations, then their dashboard
 
+    Example: ledgerfed demo --consortium  # Four real nodes, with a sign-in link for each
+
     Example: ledgerfed demo --task risk --details  # One of them, with its rounds and each step of the audit
 
     Example: ledgerfed demo --seed 7 --workspace demo-7  # Other Byzantine members, in a workspace of its own
     """
     _spare_cpu()
+    if consortium:
+        from ledgerfed.cli.demo_consortium import run_consortium
+
+        if rounds or rpc or scenario or seed or fresh or serve or task not in (None, "all"):
+            raise ConfigurationError("--consortium takes only --dir and --json; leave the other options out")
+        run_consortium(
+            Path("ledgerfed-consortium") if directory == options.DEMO else directory, as_json=as_json
+        )
+        return
     from ledgerfed.cli.evaluation.demo import demo_members, find_scenario
 
     tasks = _tasks(task, {"--rounds": rounds, "--rpc": rpc, "--scenario": scenario})

@@ -15,6 +15,7 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.node.runtime.storage.directory import founded, own_signer, require_founded, require_home
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
+from ledgerfed.store.site_setup import read_setup
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(
@@ -71,7 +72,10 @@ def reader(
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
     role: Annotated[
-        str, typer.Option(help="reader, or custodian: reads everything, and answers proposals for the site.")
+        str,
+        typer.Option(
+            help="reader; researcher: also drafts studies; or custodian: reads everything, and signs."
+        ),
     ] = "reader",
 ) -> None:
     """Issue a key for the REST API and the dashboard.
@@ -104,6 +108,7 @@ def reader(
         raise InvalidValueError(f"there is no role {role!r:.80}; give --role {' or '.join(Role)}")
     if role == Role.CUSTODIAN:
         all_studies, exact = not studies, True
+    all_studies = all_studies or (role == Role.RESEARCHER and not studies)
     chosen = chosen_scope(directory, studies or (), is_all=all_studies)
     if chosen.scope == ROOT_ONLY:
         results = _RESULTS.get(product_in(consortium_home(directory)) or FORECAST)
@@ -116,12 +121,14 @@ def reader(
         what, resource = f"the updates and your results of {which}", "studies"
     file = founded(consortium_home(directory))
     has_no_statistics = chosen.scope == ROOT_ONLY and file is not None and file.config.task_name != STATISTICS
-    scope = replace(chosen.scope, is_exact=exact or has_no_statistics)
+    scope = replace(chosen.scope, is_exact=exact or (has_no_statistics and role != Role.RESEARCHER))
     key = admit(directory, name, scope, Role(role))
     lines = [
         f"{name} reads {what} with this key, which is shown only now:",
         f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{resource}',
-        "In a browser, give it as the password, with any user name.",
+        "In a browser, give it as the password, with any user name."
+        if (setup := read_setup(directory)) is None
+        else f"In a browser, enter it at {setup.link('/sign-in')}",
         _INSIDE if scope.is_exact else _OUTSIDE,
     ]
     if role == Role.CUSTODIAN:
@@ -163,13 +170,15 @@ def link(
             lines=["All links and their sessions have ended; keys stay valid."],
         )
         return
-    address = _ADDRESS.fullmatch(_page_address(directory) if url is None else url)
+    setup = read_setup(directory) if url is None else None
+    address = _ADDRESS.fullmatch(setup.origin if setup else _page_address(directory) if url is None else url)
     if address is None:
         raise InvalidValueError(
             f"--url {url!r:.200} is no address of a dashboard; give scheme, host and port without a path, "
             "such as https://node.example:8443"
         )
-    whole = f"{address[0].removesuffix('/')}{PATH}#{issue_link(directory, time.time())}"
+    page = setup.link(PATH) if setup else address[0].removesuffix("/") + PATH
+    whole = f"{page}#{issue_link(directory, time.time())}"
     lines = [
         whole,
         f"Open it within {LINK_SECONDS // 60} minutes; it works once. That browser can then sign for this "

@@ -5,6 +5,7 @@ from __future__ import annotations
 import select
 import signal
 import socket
+import ssl
 import threading
 import webbrowser
 from collections.abc import Callable, Iterator
@@ -23,6 +24,7 @@ from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
+from ledgerfed.store.site_setup import SiteSetup, host_and_port, read_setup
 
 if TYPE_CHECKING:
     from fastapi import FastAPI
@@ -141,6 +143,27 @@ def _listen_again(kept: Path, asked: int | None = None) -> socket.socket:
     return listener
 
 
+def _listener_of(directory: Path, setup: SiteSetup | None, port: int | None) -> socket.socket:
+    from ledgerfed.transport.web_server import listen
+
+    if setup is None or not setup.listen:
+        return _listen_again(directory / LAST_PORT, port)
+    if port is not None:
+        raise ConfigurationError(f"site.toml has listen = {setup.listen!r}; leave --page-port out")
+    host, port = host_and_port("listen", setup.listen)
+    listener = listen(host, port, "choose another for listen in site.toml")
+    write_whole(directory / LAST_PORT, str(port).encode())
+    return listener
+
+
+def _tls_of(setup: SiteSetup | None) -> ssl.SSLContext | None:
+    if setup is None or not setup.certificate:
+        return None
+    from ledgerfed.transport.certificate import Certificate
+
+    return Certificate(setup.certificate, setup.certificate_key).context()
+
+
 @contextmanager
 def page_of_node(
     directory: Path, rpc: str | None, tell: TerminalReporter, *, browser: bool
@@ -159,7 +182,10 @@ def silent_page(
 
     The server begins when somebody first asks for the page, so it costs nothing where nobody does.
     """
-    settings, listener = _settings(directory), _listen_again(directory / LAST_PORT, port)
+    from ledgerfed.node.runtime.studies.mail import mailing
+
+    settings, setup = _settings(directory), read_setup(directory)
+    listener, tls = _listener_of(directory, setup, port), _tls_of(setup)
     over, servers = threading.Event(), list["Server"]()
 
     def attend() -> None:
@@ -167,7 +193,7 @@ def silent_page(
             if not select.select([listener], [], [], ASKED_SECONDS)[0]:
                 continue
             try:
-                with _server(settings, rpc, "1", of_node=True) as server:
+                with _server(settings, rpc, "1", of_node=True, tls=tls) as server:
                     servers.append(server)
                     if not over.is_set():
                         server.run(sockets=[listener])
@@ -177,13 +203,13 @@ def silent_page(
                 over.wait(ASKED_SECONDS)
 
     def announce() -> None:
-        address = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        address = setup.link("/") if setup else f"http://127.0.0.1:{listener.getsockname()[1]}"
         tell("page", f"this member's page: {address}", url=address)
         if browser:
             webbrowser.open(address)
 
     thread = threading.Thread(target=attend, daemon=True)
-    with closing(listener):
+    with closing(listener), mailing(directory):
         thread.start()
         try:
             yield announce
@@ -195,7 +221,14 @@ def silent_page(
 
 
 @contextmanager
-def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool = False) -> Iterator[Server]:
+def _server(
+    settings: Settings,
+    rpc: str | None,
+    finality: str,
+    *,
+    of_node: bool = False,
+    tls: ssl.SSLContext | None = None,
+) -> Iterator[Server]:
     """Yield a web server of a workspace's page, whose index follows the chain meanwhile.
 
     The page `of_node` waits for a chain that is away, as its node does.
@@ -229,7 +262,7 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
 
         studies = stack.enter_context(closing(app.state.study_apps))
         studies.follow = follow_study
-        server = web_server(app, log_level="warning", log_config=None)
+        server = web_server(app, tls, log_level="warning", log_config=None)
         leave = server.handle_exit
 
         def close(sig: int, frame: FrameType | None) -> None:

@@ -19,9 +19,11 @@ from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
 from ledgerfed.errors import ConfigurationError, without_secrets
 from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose
+from ledgerfed.store.site_record import acting
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
 Name = Annotated[str, typer.Argument(help="The study's name, as `ledgerfed study list` has it.")]
+Ethics = Annotated[str, typer.Option(help="An ethics reference, for the site's record.", show_default=False)]
 Table = Annotated[
     str, typer.Argument(help="Your table: CSV, Excel, Parquet or a database URL.", show_default=False)
 ]
@@ -48,6 +50,7 @@ def study_propose(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
     details: Annotated[bool, typer.Option("--details", help="Print all settings and notes.")] = False,
+    ethics: Ethics = "",
     **given: OfPropose,
 ) -> None:
     """Propose a study, and approve it with your files.
@@ -68,7 +71,8 @@ def study_propose(
 
     tell = TerminalReporter(as_json=False)
     if write is None and not dry_run:
-        made = propose(directory, name, table, purpose, given, tell)
+        with acting(ethics=ethics):
+            made = propose(directory, name, table, purpose, given, tell)
         lines = made.lines() if details else [*made.in_short, _the_rest(made.name)]
         lines = [*lines, *way_in(made.name, made.predecessor), *superseded(directory, made.name)]
         _tell_signed(
@@ -147,6 +151,7 @@ def study_approve(
     yes: Yes = False,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
+    ethics: Ethics = "",
     **given: Unpack[ApproveKeywords],
 ) -> None:
     """Take part in a study, or correct your files.
@@ -179,7 +184,8 @@ def study_approve(
         for line in (*view.brief_lines(), _the_rest(name)):
             say(line)
         _confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
-    approve_study(directory, name, brought, tell)
+    with acting(ethics=ethics):
+        approve_study(directory, name, brought, tell)
     view = study_view(directory, name, tell, task=brought.task)
     said = (
         f"your node uses these files for {name!r} from now on" if is_member else f"you have approved {name!r}"

@@ -11,6 +11,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Unpack
 
 from ledgerfed.errors import ConflictError, NotFoundError, WaitTimeoutError
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import planned_configuration
+from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.results import open_member
 from ledgerfed.node.runtime.storage.directory import DEFAULT_NODE, require_founded
@@ -23,6 +26,7 @@ from ledgerfed.node.runtime.studies.answering import (
 )
 from ledgerfed.node.runtime.studies.choosing import named_directory
 from ledgerfed.node.runtime.studies.condition import StudyState
+from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.overview import (
     Part,
     StudySummary,
@@ -30,12 +34,15 @@ from ledgerfed.node.runtime.studies.overview import (
     study_overview,
     summary_named,
 )
+from ledgerfed.node.runtime.task import task_for
 from ledgerfed.protocol.charter import Stance
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.signature import with_keywords
-from ledgerfed.sdk.studies import Draft, contribution_of, draft, propose
+from ledgerfed.sdk.studies import Draft, Mapped, contribution_of, draft, propose, with_data_set
 from ledgerfed.sdk.study_view import StudyView, study_view
-from ledgerfed.sdk.values import file_errors
+from ledgerfed.sdk.values import file_errors, source_of
+from ledgerfed.store.site_record import acting, note
 from ledgerfed.store.study_folders import consortium_home
 
 if TYPE_CHECKING:
@@ -77,24 +84,55 @@ class ConsortiumStudy:
         return open_member(named_directory(self._directory, self.name))
 
     @with_keywords
-    def show(self, data: Place = "", **given: Unpack[ApproveKeywords]) -> StudyView:
+    def show(self, data: Place = "", *, mapped: Mapped = None, **given: Unpack[ApproveKeywords]) -> StudyView:
         """Return the settings and what would leave this site; with `data`, where its patients already are."""
         with file_errors():
-            brought = contribution_of(self._directory, self.name, data, given) if data else None
+            brought = contribution_of(self._directory, self.name, data, given, mapped) if data else None
             return study_view(self._directory, self.name, self._tell, brought=brought, task=given["task"])
 
     @with_keywords
-    def approve(self, data: Place = "", **given: Unpack[ApproveKeywords]) -> StudySummary:
+    def approve(
+        self, data: Place = "", *, mapped: Mapped = None, ethics: str = "", **given: Unpack[ApproveKeywords]
+    ) -> StudySummary:
         """Take part with these files, as in `join`. Again, also after the start, it corrects where they are.
 
+        `data` may name a data set, which then remembers how it is `mapped`. The `ethics` reference goes into
+        the site's record.
         Raises:
             ConflictError: the study takes no approval, or the site's policy is against it.
             LedgerFedError: the files do not fit; nothing is signed.
         """
-        with file_errors():
+        with file_errors(), acting(ethics=ethics):
             require_approvable(self._directory, self.name)
-            brought = contribution_of(self._directory, self.name, data, given)
+            brought = contribution_of(self._directory, self.name, data, given, mapped)
             approve_study(self._directory, self.name, brought, self._tell)
+            if mapped:
+                SiteData.all(self._directory)[str(data)].remember(mapped)
+        return self.status
+
+    def wanted(self) -> tuple[WantedColumn, ...]:
+        """Return the columns that the study reads, to which a data set's can be mapped."""
+        record = StudyBook(self._directory).named(self.name)
+        config = planned_configuration(record.proposal)
+        return task_for(config).wanted_columns(config) if may_load(record, None) else ()
+
+    def counts(self, data: str, mapped: Mapped = None) -> tuple[ColumnCount, ...]:
+        """Return how many values of each wanted column a data set lacks, or has outside the codebook."""
+        config = planned_configuration(StudyBook(self._directory).named(self.name).proposal)
+        with file_errors():
+            found, wanted = SiteData.all(self._directory)[data], self.wanted()
+            mapped = found.remembered(wanted) if mapped is None else mapped
+            named = found.keywords(mapped, ())
+            exact = task_for(config).column_counts(source_of(named["data"], named), config) if wanted else ()
+            return exact or found.empty_cells(wanted, mapped)
+
+    def remove(self, member: str) -> StudySummary:
+        """Vote to go on without a member; ConflictError: too few would be left, or a plan would halt."""
+        from ledgerfed.node.runtime.members.governance import remove_member
+
+        with file_errors():
+            remove_member(named_directory(self._directory, self.name), member)
+            note(self._directory, f"vote to remove {member}", self.name)
         return self.status
 
     def decline(self, reason: str = "", *, expose: str | None = None) -> StudySummary:
@@ -184,29 +222,56 @@ class Consortium:
         """The studies that this site knows now, by name and oldest first, the root study included."""
         return _Studies({one.name: self._study(one.name) for one in study_overview(self.directory)})
 
+    @property
+    def datasets(self) -> dict[str, SiteData]:
+        """The data sets that the site's `site.toml` declares, by name."""
+        return SiteData.all(self.directory)
+
     @with_keywords
-    def draft(self, name: str, table: Place = "", *, write: Place | None = None, **given: OfPropose) -> Draft:
+    def draft(
+        self,
+        name: str,
+        table: Place = "",
+        *,
+        write: Place | None = None,
+        mapped: Mapped = None,
+        **given: OfPropose,
+    ) -> Draft:
         """Return what `propose` would sign, and sign nothing; `write` names a new file for the settings."""
         with file_errors():
+            table, named = with_data_set(self.directory, table, given, mapped)
             return draft(
-                self.directory, name, table, given, None if write is None else Path(write), self._tell
+                self.directory, name, table, named, None if write is None else Path(write), self._tell
             )
 
     @with_keywords
-    def propose(self, name: str, table: Place = "", *, purpose: str, **given: OfPropose) -> ConsortiumStudy:
+    def propose(
+        self,
+        name: str,
+        table: Place = "",
+        *,
+        purpose: str,
+        mapped: Mapped = None,
+        ethics: str = "",
+        **given: OfPropose,
+    ) -> ConsortiumStudy:
         """Propose a study, and approve it with this site's files; the task's keywords are those of `init`.
 
         Updates are hidden where the task can, unless `privacy` is "open". All members see the settings. They
         may start from those of a `predecessor`, or stand in a `file`. The study starts with at `least` so
-        many of those whom you `invite`, once all have answered or after so many `days`.
+        many of those whom you `invite`, once all have answered or after so many `days`. `mapped` and `ethics`
+        are those of `ConsortiumStudy.approve`.
         Raises:
             ConflictError: the name is taken, or the site's policy is against it.
             LedgerFedError: a keyword, the settings or the files are wrong; nothing is signed.
         """
-        with file_errors():
-            made = propose(self.directory, name, table, purpose, given, self._tell)
-        for note in made.notes:
-            self._tell("note", note)
+        with file_errors(), acting(ethics=ethics):
+            place, named = with_data_set(self.directory, table, given, mapped)
+            made = propose(self.directory, name, place, purpose, named, self._tell)
+            if mapped:
+                self.datasets[str(table)].remember(mapped)
+        for line in made.notes:
+            self._tell("note", line)
         return self._study(made.name)
 
     def withdraw(self, *ids: str | int, wait: float | None = None) -> SiteWithdrawal:

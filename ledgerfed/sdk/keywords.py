@@ -109,6 +109,14 @@ class ReadingKeywords(TypedDict, total=False):
 class TableKeywords(ColumnKeywords, ReadingKeywords, total=False):
     """The fields of a `Source`, but for its place."""
 
+    mapping: Annotated[
+        str | None,
+        _of_table(
+            "Statistics and risks: your column settings; default: NAME.columns.toml beside the table.",
+            settings={"metavar": "FILE"},
+        ),
+    ]
+
 
 class ClientKeywords(TypedDict, total=False):
     """The fields of an `OwnClient`."""

@@ -30,6 +30,7 @@ class OwnFiles:
         if source.place and "://" not in source.place:
             is_alike = Path(source.place).suffix == Path(before.place).suffix
             before = replace(before, query=None, sheet=before.sheet if is_alike else None)
+        before = replace(before, mapping=None) if source.place else before
         named = {key: value for key, value in asdict(source).items() if value}
         return replace(
             self,

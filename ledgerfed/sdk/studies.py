@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from ledgerfed.display.text import visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
@@ -16,17 +16,19 @@ from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_file import read_study_settings
 from ledgerfed.membership.studies.book import StudyBook
-from ledgerfed.membership.studies.genesis import require_fit_for_study, settings_of
+from ledgerfed.membership.studies.genesis import planned_configuration, require_fit_for_study, settings_of
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.storage.directory import JOINED
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
 from ledgerfed.node.runtime.studies.brief import brief_of
+from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.site_view import site_view
 from ledgerfed.node.runtime.studies.wording import settings_in_words
-from ledgerfed.node.runtime.task import task_named
+from ledgerfed.node.runtime.task import task_for, task_named
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.small_federation import planned_caveats
+from ledgerfed.sdk.datasets import MappedColumn, SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
@@ -40,6 +42,7 @@ from ledgerfed.sdk.study_view import (
 from ledgerfed.sdk.values import client_of, source_of
 from ledgerfed.store.study_folders import consortium_home
 
+Mapped = Sequence[MappedColumn] | None
 _SCRATCH: Final = "study.toml"
 _OF_A_PLAN: Final = ("analysis", "codebook", "disclosure")
 
@@ -124,16 +127,25 @@ def propose(
     return replace(made, name=record.name, notes=(*made.notes, *site.lines()), in_short=in_short)
 
 
-def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeywords) -> Contribution:
+def contribution_of(
+    directory: Path, name: str, table: Place, given: ApproveKeywords, mapped: Mapped = None
+) -> Contribution:
     """Return what a site brings to a study; what it has brought before stays, unless it is named anew.
 
-    If it names no table for a successor, it brings the files that it has brought to a predecessor.
+    If it names no table for a successor, it brings the files that it has brought to a predecessor. A data
+    set's columns are `mapped` as given, or else as it remembers.
 
     Raises:
         LedgerFedError: there is no such study, or a keyword is malformed.
     """
     book = StudyBook(directory)
     record = book.named(name)
+    if (data := _data_set(book.home, table, mapped)) is not None:
+        config = planned_configuration(record.proposal)
+        wanted = task_for(config).wanted_columns(config) if may_load(record, given["task"]) else ()
+        known = [one.name for one in config.risk.encodings] if config.risk else () if wanted else None
+        named = data.keywords(data.remembered(wanted) if mapped is None else mapped, known)
+        table, given = named.pop("data"), cast("ApproveKeywords", _with(named, given))
     before = own_files(record.folder)
     files = before.changed(source_of(table, given), as_places(given["modalities"]), client_of(given))
     if files == OwnFiles(modalities=files.modalities):
@@ -155,6 +167,28 @@ def contribution_of(directory: Path, name: str, table: Place, given: ApproveKeyw
     )
 
 
+def with_data_set(
+    directory: Path, table: Place, given: Mapping[str, Any], mapped: Mapped = None
+) -> tuple[Place, Mapping[str, Any]]:
+    """Return a proposer's table and keywords, with those of the data set that the table may name."""
+    if (data := _data_set(consortium_home(directory), table, mapped)) is None:
+        return table, given
+    named = data.keywords(mapped or (), None)
+    return named.pop("data"), _with(named, given)
+
+
+def _data_set(home: Path, table: Place, mapped: Mapped) -> SiteData | None:
+    found = SiteData.all(home).get(table) if isinstance(table, str) else None
+    if found is None and mapped is not None:
+        raise InvalidValueError("only a named data set is `mapped`; give a table its settings with `mapping`")
+    return found
+
+
+def _with(named: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the keywords with a data set's, unless the caller has given them."""
+    return {**given, **{key: value for key, value in named.items() if not given.get(key)}}
+
+
 def listed_names(given: str | Sequence[str]) -> list[str]:
     """Return members' names, which may also stand in one text with commas."""
     return [one.strip() for text in ([given] if isinstance(given, str) else given) for one in text.split(",")]
@@ -164,7 +198,7 @@ def _asked(
     directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
 ) -> tuple[Asked, int, Offer]:
     """Check the offer before any file is read; return also the fewest members with which it starts."""
-    home = consortium_home(directory)
+    home, (table, given) = consortium_home(directory), with_data_set(directory, table, given)
     offer = Offer(
         name=name,
         purpose=purpose,

@@ -29,7 +29,8 @@ class Source:
     `place` is the path of a table, or a database URL with a `query`. `target`, `time` and `series` name
     columns of the table; those that are None are found. `series` = `columns` means that each column of
     numbers is a series (`tables.schema`). With `keep_unusual`, values that look like typing errors are used
-    (`tables.outliers`). `sheet` names the sheet of a workbook. For the other fields, see `tables.timing`.
+    (`tables.outliers`). `sheet` names the sheet of a workbook. `mapping` is the path of a file with
+    column settings, in place of the one beside the table. For the other fields, see `tables.timing`.
     """
 
     place: str
@@ -44,6 +45,7 @@ class Source:
     country: str | None = None
     sheet: str | None = None
     season: str | None = None
+    mapping: str | None = None
 
     @property
     def timing(self) -> Timing:
@@ -56,6 +58,10 @@ class Source:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
         from ledgerfed.data.tables.read import read_dated
 
+        if self.mapping:
+            raise InvalidValueError(
+                "series take no --mapping; name columns with --target, --time and --series"
+            )
         named = (self.target, self.series)
         return read_dated(self.place, self.query, sheet=self.sheet, time=self.time, named=named)
 
@@ -73,6 +79,7 @@ class Source:
     def resolved(self) -> Source:
         """Return the source with an absolute path, of a table or of a SQLite file."""
         before, sqlite, path = self.place.rpartition("sqlite:///")
+        found = replace(self, mapping=str(Path(self.mapping).resolve())) if self.mapping else self
         if not self.place or ("://" in self.place and not (sqlite and path)):
-            return self
-        return replace(self, place=f"{before}{sqlite}{Path(path).resolve()}")
+            return found
+        return replace(found, place=f"{before}{sqlite}{Path(path).resolve()}")

@@ -12,17 +12,19 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
-from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
+from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.options import given_for
 from ledgerfed.protocol.privacy import SECURE_SUM
 
@@ -136,6 +138,28 @@ class Task(TaskSettings):
         return DataUse(
             reads=(Read(f"whatever the plug-in {config.task_name!r} reads; it does not say what"),)
         )
+
+    def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
+        """Return the columns to which a site can map its own, by column settings."""
+        del config
+        return ()
+
+    def drafted_columns(
+        self, plan: str, earlier: Any, options: Mapping[str, Any]
+    ) -> tuple[WantedColumn, ...]:
+        """Return the same for a draft, whose `plan` changes any `earlier` settings; no row is read.
+
+        InvalidValueError: the plan has a mistake.
+        """
+        del earlier, options
+        if plan:
+            raise InvalidValueError("only statistics have a plan; leave it out")
+        return ()
+
+    def column_counts(self, source: Source, config: FederationConfig) -> tuple[ColumnCount, ...]:
+        """Return how many of a table's values are missing or not allowed; nothing if the task cannot say."""
+        del source, config
+        return ()
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         """Return who stands behind a member's data, so that its studies can be compared.

@@ -13,6 +13,7 @@ from ledgerfed.data.modalities.encoder import Work
 from ledgerfed.data.tables.read import files_of
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.files import read_toml
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
@@ -47,7 +48,8 @@ def risk_data(source: Source, places: Places) -> RiskData:
 
 def own_settings(source: Source) -> OwnSettings:
     """Return the column settings beside a member's outcomes; InvalidValueError: they are malformed."""
-    return OwnSettings.of(RiskData(source.place, {}))
+    named = read_toml(Path(source.mapping), "correct --mapping") if source.mapping else None
+    return OwnSettings.of(RiskData(source.place, {}), named)
 
 
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from ledgerfed.data.modalities.named import named_in
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, columns_read, modality_reads
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
@@ -14,6 +16,7 @@ from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.model.data import labelled, read_tables
 from ledgerfed.tasks.risk.model.fit_patients import MOST_ANSWERS, MOST_FITS
 from ledgerfed.tasks.risk.model.one_table import joined_by, own_encoding
+from ledgerfed.tasks.risk.model.own_settings import OUTCOMES
 from ledgerfed.tasks.table_patients import named_patients, table_patients
 
 
@@ -35,6 +38,17 @@ def reads(basis: RiskBasis) -> tuple[Read, ...]:
     columns = basis.outcome, *(columns_read(own) if own else ())
     table = Read("a table of outcomes, with any ids and times", columns)
     return table, *modality_reads(one for one in basis.encodings if one is not own)
+
+
+def wanted_columns(basis: RiskBasis) -> tuple[WantedColumn, ...]:
+    """Return the outcome, and the columns that the basis names of each table."""
+    own = own_encoding(basis.encodings)
+    named = (
+        WantedColumn(OUTCOMES if one is own else one.name, name)
+        for one in basis.encodings
+        for name in named_in(one.settings)
+    )
+    return WantedColumn(OUTCOMES, basis.outcome, "1 for the event, 0 for none"), *named
 
 
 def patients(site: Site, basis: RiskBasis) -> Patients:

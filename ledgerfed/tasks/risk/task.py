@@ -15,6 +15,7 @@ from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Line
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.task import Summands, TaskMaker
 from ledgerfed.node.runtime.progress import Reporter
@@ -137,6 +138,9 @@ class RiskPrediction(Task):
 
     def data_use(self, config: FederationConfig) -> DataUse:
         return data_use.data_use(config)
+
+    def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
+        return data_use.wanted_columns(read_risk_basis(config.basis))
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         return data_use.patients(site, read_risk_basis(config.basis))

@@ -67,6 +67,12 @@ class SiteColumn:
     rules: int | None = RULES_9.version
 
 
+class OutsideError(InvalidValueError):
+    """The cells of these `rows` are outside the codebook."""
+
+    rows: Booleans
+
+
 def read_column(column: SiteColumn) -> tuple[Floats, list[str]]:
     """Return each row's number, or the index of its level, NaN if it is missing; and the notes.
 
@@ -304,6 +310,6 @@ def _refuse(column: SiteColumn, wrong: Booleans, problem: str, remedy: str) -> N
     value = without_middle(label(column.cells.iloc[at]), _SHOWN)
     shown = repr(value) if isnan(number_of(value)) else value
     more = f" (and {counted(others, 'more row')})" if others else ""
-    raise InvalidValueError(
-        f"{column.place}, row {_row(column.cells, at)}{more}: {shown} {problem}; {remedy}"
-    )
+    error = OutsideError(f"{column.place}, row {_row(column.cells, at)}{more}: {shown} {problem}; {remedy}")
+    error.rows = wrong
+    raise error

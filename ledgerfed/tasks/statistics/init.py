@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tomllib
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -73,12 +74,27 @@ def _read_plan(
 ) -> tuple[WrittenPlan, AnalysisPlan]:
     document = read_toml(path, f"correct --option {PLAN}=FILE, or leave it out to get a template")
     try:
-        written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
-        require_known(document, KEYS, "part of a plan")
-        written = replace(written, **chosen)
-        return written, written.finished()
+        return _plan_of(document, before, chosen)
     except InvalidValueError as error:
         raise ConfigurationError(f"{path}: {error}") from error
+
+
+def drafted_plan(text: str, earlier: StatisticsSettings | None, chosen: Mapping[str, Any]) -> AnalysisPlan:
+    """Return the plan that `propose` makes of a file with this text; InvalidValueError: it has a mistake."""
+    try:
+        document = tomllib.loads(text)
+    except (tomllib.TOMLDecodeError, RecursionError) as error:
+        raise InvalidValueError(f"the plan is no TOML: {error}; correct it") from error
+    return _plan_of(document, None if earlier is None else as_written(earlier.require_plan()), chosen)[1]
+
+
+def _plan_of(
+    document: dict[str, Any], before: WrittenPlan | None, chosen: Mapping[str, Any]
+) -> tuple[WrittenPlan, AnalysisPlan]:
+    written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
+    require_known(document, KEYS, "part of a plan")
+    written = replace(written, **chosen)
+    return written, written.finished()
 
 
 def _columns_of(source: Source) -> dict[str, str]:

@@ -35,7 +35,7 @@ FOLDER: Final = "statistics"
 SNAPSHOT: Final = f"{FOLDER}/rows.npz"
 APPROVED: Final = f"{FOLDER}/approved.npz"
 _OF_CLIENT: Final = ("options", "size")
-_OF_SOURCE: Final = ("place", "query", "sheet")
+_OF_SOURCE: Final = ("mapping", "place", "query", "sheet")
 
 
 def require_only_table(source: Source, modalities: Places, client: OwnClient) -> None:

@@ -42,7 +42,7 @@ from ledgerfed.tasks.statistics.rows import Rows, rows_of
 if TYPE_CHECKING:
     import pandas as pd
 
-_SECTION: Final = "statistics"
+SECTION: Final = "statistics"
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,15 +54,16 @@ class SiteSettings:
     notes: tuple[str, ...] = ()
 
     @classmethod
-    def beside(cls, place: str) -> SiteSettings:
-        """Return the settings beside a table; a LedgerFedError: they are malformed."""
+    def beside(cls, place: str, named: str | None = None) -> SiteSettings:
+        """Return the settings in the `named` file, or beside a table; a LedgerFedError: malformed ones."""
         file = None if "://" in place else settings_beside(Path(place).expanduser())
+        file = Path(named) if named else file
         if file is None:
             return cls({})
         written = read_toml(file, "correct it")
-        if _SECTION not in written:
-            return cls({}, notes=(f"{file} is not used: it has no settings under [{_SECTION}]",))
-        return cls(column_settings(written[_SECTION], f"{file}, [{_SECTION}]"), file.name)
+        if SECTION not in written:
+            return cls({}, notes=(f"{file} is not used: it has no settings under [{SECTION}]",))
+        return cls(column_settings(written[SECTION], f"{file}, [{SECTION}]"), file.name)
 
     def own(self, *names: str | None) -> list[str]:
         """Return these names, and those of the table's columns that get one of them."""
@@ -71,7 +72,7 @@ class SiteSettings:
 
     def applied(self, table: Opened) -> Opened:
         """Return the table with the settings applied; InvalidValueError: one does not fit it."""
-        changed = open_source(_SECTION, with_settings(table, self.columns, self.file), [_SECTION], "")
+        changed = open_source(SECTION, with_settings(table, self.columns, self.file), [SECTION], "")
         return replace(changed, notes=(*self.notes, *changed.notes))
 
     def id_column(self, table: Opened) -> str | None:
@@ -126,16 +127,25 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
     return replace(found, notes=(*notes, *found.notes), ids=_hashed_ids(table, patients))
 
 
+def cells_by_variable(source: Source, plan: AnalysisPlan) -> dict[str, pd.Series]:
+    """Return the cells of each variable that the table has, before rows are joined; raises as `read_rows`."""
+    opened = _open(source, plan).opened
+    return {
+        variable.name: _prepared(opened.frame[name], variable, repr(name), plan.rules)[0]
+        for name, variable in _variables(opened.frame.columns, plan).items()
+    }
+
+
 def id_headings(source: Source, plan: AnalysisPlan | None = None) -> list[str]:
     """Return the table's own names of the ids that the plan or the settings name; raises as `read_rows`."""
-    settings = SiteSettings.beside(source.place)
+    settings = SiteSettings.beside(source.place, source.mapping)
     if plan is not None and (plan.id_col or plan.cluster_col or plan.visit_col):
         return settings.own(_open(source, plan).known_by)[::-1]
     return [own for own, one in settings.columns.items() if one.name in ID_HEADINGS]
 
 
 def _open(source: Source, plan: AnalysisPlan) -> _SiteTable:
-    settings = SiteSettings.beside(source.place)
+    settings = SiteSettings.beside(source.place, source.mapping)
     keys = settings.own(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
     levels = {own: one.levels for one in plan.variables if one.levels for own in settings.own(one.name)}
 

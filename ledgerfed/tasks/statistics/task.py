@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import compress
@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
 from ledgerfed.audit.results.value import Results
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import (
@@ -23,6 +24,7 @@ from ledgerfed.membership.founder_file import (
 )
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.site import Site, founders_site
@@ -58,6 +60,7 @@ from ledgerfed.tasks.statistics.settings import (
     variable_in_words,
 )
 from ledgerfed.tasks.statistics.site_file import id_headings
+from ledgerfed.tasks.statistics.wanted import column_counts, wanted_columns
 from ledgerfed.tasks.table_patients import table_patients
 
 _OWN_OPTIONS: Final = """\
@@ -155,6 +158,17 @@ class MultiCentreStatistics(SummingTask):
 
     def data_use(self, config: FederationConfig) -> DataUse:
         return data_use(read_plan(config.basis))
+
+    def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
+        return wanted_columns(read_plan(config.basis))
+
+    def drafted_columns(
+        self, plan: str, earlier: StatisticsSettings | None, options: Mapping[str, Any]
+    ) -> tuple[WantedColumn, ...]:
+        return wanted_columns(init.drafted_plan(plan, earlier, options))
+
+    def column_counts(self, source: Source, config: FederationConfig) -> tuple[ColumnCount, ...]:
+        return tuple(column_counts(source, read_plan(config.basis)))
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         found = table_patients(site.source, id_headings(site.source, read_plan(config.basis)))

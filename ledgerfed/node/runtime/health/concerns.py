@@ -44,8 +44,10 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.replay.words import Names, namer
+from ledgerfed.store.mail_state import read_state
 from ledgerfed.store.names import read_names
 from ledgerfed.store.port_note import read_port_note
+from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import is_study, study_folders
 from ledgerfed.transport import peers_note
 from ledgerfed.transport.certificate import Certificate
@@ -56,7 +58,7 @@ TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abor
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
 STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS = "study-fails", "study-held-up", "study-waits"
 LINK_FAILS, STUDY_UNSTARTED = "link-fails", "study-unstarted"
-POLICY_DAMAGED: Final = "policy-damaged"
+POLICY_DAMAGED, MAIL_FAILS = "policy-damaged", "mail-fails"
 CERTIFICATE_EXPIRES, MEMBERS_UNHEARD = "certificate-expires", "members-unheard"
 RENEWAL_SECONDS: Final = 14 * 86_400
 """So long before its end a certificate is a concern."""
@@ -77,6 +79,7 @@ TITLES: Final = {
     RULES_MISSING: "This member's node cannot follow the rules in force.",
     TERMS_CHANGED: "New terms disclose more than this member has accepted.",
     POLICY_DAMAGED: "This site's policy cannot be read.",
+    MAIL_FAILS: "This site's mail does not go out.",
     TOO_FEW_UPDATES: "Too few members send an update for a round to be certified.",
     ROUNDS_ABORT: "Rounds were given up since the last certified one.",
     MEMBERS_SIT_OUT: "Members send no update.",
@@ -154,7 +157,9 @@ def concerns_in(
         if not any(one.kind == QUORUM_MISSING for one in found):  # which names them
             found += tuple(_unheard(home))
         found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
-        found += tuple(_for_reader(one, at_home) for one in (*_of_policy(home), *_of_certificate(home)))
+        found += tuple(
+            _for_reader(one, at_home) for one in (*_of_policy(home), *_of_certificate(home), *_of_mail(home))
+        )
     for cause in [one for one in found if one.kind == CHAIN_AWAY]:
         found = tuple(one for one in found if not _follows_from(one, cause))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
@@ -239,6 +244,13 @@ def _of_policy(home: Path) -> Iterator[Concern]:
     except LedgerFedError as error:
         what = f"{TITLES[POLICY_DAMAGED]} No study is approved or declined, and none gets data."
         yield Concern(POLICY_DAMAGED, what, f"{error}.", stops=True)
+
+
+def _of_mail(home: Path) -> Iterator[Concern]:
+    if (failure := read_state(home).get("failure")) and has_setup(home):
+        yield Concern(
+            MAIL_FAILS, TITLES[MAIL_FAILS], f"{failure}. Check [mail] in site.toml; the node keeps trying."
+        )
 
 
 def _of_certificate(home: Path) -> Iterator[Concern]:

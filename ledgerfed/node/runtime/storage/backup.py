@@ -180,6 +180,8 @@ def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
         JOINED: "the node's settings",
         "statement.json": "the member's statement",
         "policy.toml": "the site's policy",
+        "site.toml": "the site's setup",
+        "record.jsonl": "the record of who signed and downloaded what",
         DATABASE: "the journal of what the node has signed",
         CHAIN: "the chain",
     }

@@ -44,6 +44,7 @@ from ledgerfed.node.runtime.storage.directory import (
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.node.runtime.studies.new_modality import refusal_in_study
 from ledgerfed.node.runtime.studies.overview import summary_named
+from ledgerfed.node.runtime.studies.recording import about, about_data, add_own_answer
 from ledgerfed.node.runtime.studies.site_view import admitted, require_allowed
 from ledgerfed.node.runtime.task import task_for, task_named
 from ledgerfed.protocol.canonical import canonical_json
@@ -62,6 +63,7 @@ from ledgerfed.protocol.risk_rule import Rule, share_of
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.chain_place import remembered_chain
+from ledgerfed.store.site_record import note
 from ledgerfed.store.study_folders import STUDIES
 from ledgerfed.transport import Links
 
@@ -199,6 +201,8 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
             approval = _signed(
                 signer, record, Stance.APPROVE, stake=stake, least=read_policy(book.home).least_members
             )
+            rows = about_data(book.home, startup.source, startup.modalities)
+            note(book.home, "propose", proposal.name, **about(approval), **rows)
             return book.add_proposal(signed, folder, approval)
 
 
@@ -233,9 +237,8 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     ):
         if (given.answer.least, given.answer.lowers) != (least, lowers):
             kept: dict[str, Any] = {key: getattr(given.answer, key) for key in ("stake", "exposes", "rules")}
-            book.add_answer(
-                record, _signed(signer, record, Stance.APPROVE, least=least, lowers=lowers, **kept)
-            )
+            signed = _signed(signer, record, Stance.APPROVE, least=least, lowers=lowers, **kept)
+            add_own_answer(book, record, signed, action=f"approve for {least} members")
         return book.record_in(folder)
     require_named(proposal.task, brought.task)
     _require_true_chain(book.home, record)
@@ -276,7 +279,8 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
             _report_size(stake, settings, tell)
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
             said: dict[str, Any] = {"stake": stake, "least": least, "lowers": lowers, "exposes": exposes}
-            book.add_answer(record, _signed(signer, record, Stance.APPROVE, rules=rules, **said))
+            signed = _signed(signer, record, Stance.APPROVE, rules=rules, **said)
+            add_own_answer(book, record, signed, **about_data(book.home, site.source, site.modalities))
     return book.record_in(folder)
 
 
@@ -322,7 +326,7 @@ def answer_study(
     newest = record.newest(me)
     if not is_said or (exposes and newest is not None and not newest.answer.exposes):
         said = " ".join(reason.split()) or (newest.answer.reason if is_said and newest else "")
-        book.add_answer(record, _signed(signer, record, stance, reason=said, exposes=exposes))
+        add_own_answer(book, record, _signed(signer, record, stance, reason=said, exposes=exposes))
     return book.record_in(record.folder)
 
 
@@ -334,6 +338,7 @@ def hurry_study(home: Path, name: str) -> StudyRecord:
     _require_approver(record, signer.address, "start it")
     if (charter := record.possible_charter(file.addresses)) is None or signer.address not in charter.members:
         raise ConflictError(f"too few members have approved {name!r}: {summary_named(home, name).detail}")
+    note(book.home, "start", record.name)
     book.hurry(record)
     return book.record_in(record.folder)
 
@@ -356,7 +361,8 @@ def invite_to_study(home: Path, name: str, guests: Sequence[str]) -> StudyRecord
     if invites := {*named} - {*approval.invites}:
         configuration_for(record.proposal, len({*record.invited, *named}))
         said = {key: getattr(approval, key) for key in ("stake", "least", "lowers", "exposes", "rules")}
-        book.add_answer(record, _signed(signer, record, Stance.APPROVE, invites=invites, **said))
+        signed = _signed(signer, record, Stance.APPROVE, invites=invites, **said)
+        add_own_answer(book, record, signed, action="invite")
     return book.record_in(record.folder)
 
 

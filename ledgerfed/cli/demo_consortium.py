@@ -1,0 +1,184 @@
+"""`ledgerfed demo --consortium`: four real nodes on loopback, each with its share of the liver trial.
+
+Each clinic has the data sets `patients`, a table for statistics, and `visits`, a folder for risks. The last
+keeps its patients in a database, under other names and codes, so that there is something to map.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+import signal
+import socket
+import sqlite3
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
+from typing import Any, Final
+
+from ledgerfed.cli.output import emit, say
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.sdk import functions
+from ledgerfed.sdk.toml_text import toml_text
+from ledgerfed.store import site_setup
+
+SITES: Final = ("north", "east", "south", "west")
+OTHER_NAMES: Final = {"age": "AGE_YEARS", "sex": "GENDER", "days": "FOLLOW_UP", "died": "OUTCOME"}
+PLAN: Final = {
+    "columns": {
+        "age": {"range": [18, 100], "unit": "years"},
+        "sex": {"levels": ["female", "male"]},
+        "days": {"range": [0, 6000]},
+        "died": {"levels": ["no", "yes"], "label": "death or transplant"},
+    },
+    "analysis": [
+        {"name": "baseline", "kind": "describe", "columns": ["age", "sex"], "by": "died"},
+        {"name": "survival", "kind": "kaplan_meier", "time": "days", "event": "died", "by": "sex"},
+    ],
+}
+FOUNDING_SECONDS, ENDING_SECONDS = 600, 60
+_PROGRAM: Final = (sys.executable, "-c", "from ledgerfed.cli import main; main()")
+
+
+def run_consortium(workspace: Path, *, as_json: bool) -> None:
+    """Found the consortium, or start it again; print a link for each site, and run until interrupted."""
+    from ledgerfed_api.sign_ins import LINK_SECONDS, PATH, issue_link
+
+    if not all((workspace / site / "node" / FOUNDED).exists() for site in SITES):
+        prepare(workspace)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with suppress(KeyboardInterrupt), running(workspace, say) as ended:
+        links = {}
+        for site in SITES:
+            setup = site_setup.read_setup(home := workspace / site / "node")
+            assert setup is not None
+            links[site] = f"{setup.link(PATH)}#{issue_link(home, time.time())}"
+        lines = [
+            f"Each link signs you in as a clinic's custodian, once, within {LINK_SECONDS // 60} minutes:",
+            *(f"  {site:5}  {link}" for site, link in links.items()),
+            f"At north, draft a study with {workspace / 'plan.toml'}. Then approve it at the others.",
+            "Ctrl-C stops the nodes; the same command starts them again, with new links.",
+        ]
+        emit({"links": links}, as_json=as_json, lines=lines)
+        sys.stdout.flush()
+        while True:
+            ended()
+            time.sleep(1)
+
+
+def prepare(workspace: Path) -> None:
+    """Write each clinic's data and `site.toml`; ConfigurationError: the directory holds something else."""
+    if workspace.exists() and any(workspace.iterdir()):
+        raise ConfigurationError(f"{workspace} holds no founded consortium; delete it, or give another --dir")
+    for number, site in enumerate(SITES, start=1):
+        (workspace / site / "node").mkdir(parents=True, mode=0o700)
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        setup = {"url": f"http://{address}", "listen": address}
+        data = _write_data(workspace / site, f"clinic-{number}", in_database=site == SITES[-1])
+        (workspace / site / "node" / site_setup.FILE).write_text(toml_text(setup | {"data": data}), "utf-8")
+    (workspace / "plan.toml").write_text(toml_text(PLAN), "utf-8")
+
+
+@contextmanager
+def running(workspace: Path, tell: Callable[[str], None]) -> Iterator[Callable[[], None]]:
+    """Run the nodes of a prepared workspace; yield what raises ConfigurationError once one has ended."""
+    founder, *partners = SITES
+    homes, nodes = {site: (workspace / site / "node").absolute() for site in SITES}, dict[str, Any]()
+    file, began = (workspace / founder / "federation.toml").absolute(), time.monotonic()
+
+    def ended() -> None:
+        for site in (site for site, node in nodes.items() if node.poll() is not None):
+            raise ConfigurationError(f"the node of {site} has ended; {workspace / site / 'log'} says why")
+
+    def start(site: str, *command: str) -> None:
+        log = stack.enter_context((workspace / site / "log").open("wb"))
+        arguments = *_PROGRAM, *command, "--json", "--dir", str(homes[site])
+        nodes[site] = subprocess.Popen(arguments, cwd=workspace / site, stdout=log, stderr=log)
+
+    def as_founder(*command: str) -> str:
+        arguments = *_PROGRAM, *command, "--dir", str(homes[founder])
+        done = subprocess.run(arguments, cwd=file.parent, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise ConfigurationError(
+                f"`ledgerfed {command[0]}` has failed at {founder}: {done.stderr.strip()}"
+            )
+        return done.stdout
+
+    def hear(site: str, event: str) -> None:
+        while f'"event": {json.dumps(event)}'.encode() not in (workspace / site / "log").read_bytes():
+            ended()
+            if time.monotonic() - began > FOUNDING_SECONDS:
+                raise ConfigurationError(f"{site} has not started in time; see {workspace / site / 'log'}")
+            time.sleep(0.2)
+
+    with ExitStack() as stack:
+        stack.callback(_stop, nodes)
+        tell("starting four nodes, which takes about a minute")
+        if (homes[founder] / FOUNDED).exists():
+            for site in SITES:
+                start(site, "up")
+        else:
+            functions.init(consortium=True, name="liver", members=len(SITES), file=file)
+            kept = (line for line in file.read_text("utf-8").splitlines())
+            named = (f'member = "{founder}"' if line.startswith("member =") else line for line in kept)
+            file.write_text("\n".join([*named, ""]), "utf-8")
+            start(founder, "up")
+            hear(founder, "partners")
+            for site, line in zip(partners, as_founder("invite", *partners).splitlines(), strict=True):
+                start(site, *shlex.split(line)[1:])
+            for site in partners:
+                hear(site, "key")
+            tell("admitting the partners, and deploying the contract")
+            as_founder("approve", *partners, "--yes")
+        for site in SITES:
+            hear(site, "page")
+        yield ended
+
+
+def _stop(nodes: dict[str, subprocess.Popen[bytes]]) -> None:
+    for node in nodes.values():
+        node.terminate()
+    for node in nodes.values():
+        try:
+            node.wait(ENDING_SECONDS)
+        except subprocess.TimeoutExpired:
+            node.kill()
+            node.wait()
+
+
+def _write_data(folder: Path, clinic: str, *, in_database: bool) -> dict[str, dict[str, str]]:
+    """Write a clinic's files, and return its data sets."""
+    from ledgerfed.data.datasets.liver import load_liver
+
+    (outcomes, modalities), log = load_liver(len(SITES)), load_liver(len(SITES), event_log=True)[0]
+    own, visits = log[log["clinic"] == clinic], folder / "visits"
+    visits.mkdir()
+    for name, table in {"outcomes": outcomes.drop(columns="clinic"), **modalities}.items():
+        table[table["unique_id"].isin(own["unique_id"])].to_csv(visits / f"{name}.csv", index=False)
+    joined = own.merge(modalities["patients"], on="unique_id")
+    patients = joined[["unique_id", "age", "sex"]].assign(days=joined["ds"], died=joined["y"])
+    sets = {
+        "visits": {
+            "folder": "../visits",
+            "description": "Each visit's findings, and what followed in two years",
+        }
+    }
+    about = {"description": "One row for each patient of the liver trial"}
+    if not in_database:
+        patients.assign(died=patients["died"].map({0: "no", 1: "yes"})).to_csv(
+            folder / "patients.csv", index=False
+        )
+        return {"patients": {"path": "../patients.csv", **about}, **sets}
+    coded = patients.assign(sex=patients["sex"].map({"female": 2, "male": 1})).rename(columns=OTHER_NAMES)
+    with closing(sqlite3.connect(folder / "registry.db")) as database:
+        coded.to_sql("patients", database, index=False)
+    url = f"sqlite:///{(folder / 'registry.db').absolute()}"
+    about["description"] += "; GENDER is 1 for male and 2 for female"
+    return {"patients": {"url": url, "query": "SELECT * FROM patients", **about}, **sets}

@@ -1,0 +1,178 @@
+"""A researcher's drafts of studies, which wait at the site until its custodian signs or discards them.
+
+A draft is checked without any row being read: a refusal could quote a patient's value.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+from ledgerfed.errors import ConflictError, InvalidValueError, LedgerFedError, NotFoundError, StoreError
+from ledgerfed.files import write_whole
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import settings_of as study_settings
+from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.node.runtime.studies.answering import Offer, invited_to
+from ledgerfed.node.runtime.studies.mail import DRAFTS
+from ledgerfed.node.runtime.task import task_named
+from ledgerfed.options import Scope, Setting, settings_of
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
+from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.store.site_setup import NAME
+
+TASKS: Final = (STATISTICS, RISK, FORECAST)
+"""The tasks that run no code of a member's, so that a browser may propose and approve them."""
+ROLES_OF_COLUMNS: Final = ("target", "time", "series")
+MOST_DRAFTS: Final = 200
+
+
+class FieldError(InvalidValueError):
+    """The `field` of a request, a path such as ("settings", "horizon"), has a value that is not allowed."""
+
+    def __init__(self, message: str, *field: str) -> None:
+        super().__init__(message)
+        self.field = field
+
+
+@contextmanager
+def about_field(*field: str) -> Iterator[None]:
+    """Turn a LedgerFedError into a FieldError."""
+    try:
+        yield
+    except (FieldError, StoreError):
+        raise
+    except LedgerFedError as error:
+        raise FieldError(str(error), *field) from error
+
+
+def offered_settings(task: str) -> dict[str, Setting]:
+    """Return the settings that a task declares for a founding, by name."""
+    found = task_named(task)
+    return settings_of(found.settings, *found.SETTING_GROUPS, scope=Scope.FOUNDING)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SavedDraft:
+    """The arguments of `Consortium.propose` as an `author` has drafted them at a Unix `time`.
+
+    `plan` is the TOML of a statistics plan. `settings` are a task's declared ones, and ROLES_OF_COLUMNS.
+    """
+
+    name: str
+    purpose: str
+    data: str
+    task: str
+    plan: str = ""
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    predecessor: str | None = None
+    invite: Sequence[str] = ()
+    least: int | None = None
+    days: float = 14.0
+    author: str = ""
+    time: int = 0
+
+    @property
+    def digest(self) -> str:
+        """The SHA-256 of what is drafted, so that a custodian signs what was shown."""
+        return hashlib.sha256(json.dumps(asdict(replace(self, time=0)), sort_keys=True).encode()).hexdigest()
+
+    def wanted(self, home: Path) -> tuple[WantedColumn, ...]:
+        """Return the columns that the draft names, after a check; FieldError: it cannot be proposed."""
+        if not re.fullmatch(NAME, self.name):
+            raise FieldError(f"a name has small letters, digits and -, got {self.name!r:.80}", "name")
+        if not self.purpose.strip():
+            raise FieldError("a study needs a purpose: what it is to find out", "purpose")
+        if self.data not in SiteData.all(home):
+            raise FieldError(f"there is no data set {self.data!r:.80}; choose one of this site's", "data")
+        earlier = None
+        if self.predecessor is not None:
+            with about_field("predecessor"):
+                record = StudyBook(home).named(self.predecessor)
+            if record.proposal.task != self.task:
+                raise FieldError(f"{self.predecessor!r} has another task than {self.task}", "predecessor")
+            earlier = study_settings(record.proposal)
+        offer = Offer(name=self.name, purpose=self.purpose, days=self.days)
+        for name, changes in {
+            "name": {},
+            "invite": {"invited": self.invite},
+            "least": {"least": self.least},
+        }.items():
+            with about_field(name):
+                invited_to(home, offer := replace(offer, **changes))  # type: ignore[arg-type]
+        options = self._options()
+        with about_field("plan"):
+            return task_named(self.task).drafted_columns(self.plan, earlier, options)
+
+    @contextmanager
+    def keywords(self) -> Iterator[dict[str, Any]]:
+        """Yield the keywords of `Consortium.propose` and `draft`, but for the data set's."""
+        roles = {name: self.settings[name] for name in ROLES_OF_COLUMNS if name in self.settings}
+        given = {key: getattr(self, key) for key in ("task", "predecessor", "invite", "least", "days")}
+        with TemporaryDirectory() as scratch:
+            (plan := Path(scratch, "plan.toml")).write_text(self.plan, "utf-8")
+            yield given | roles | self._options() | ({"options": {"plan": str(plan)}} if self.plan else {})
+
+    def _options(self) -> dict[str, Any]:
+        if self.task not in TASKS:
+            raise FieldError(f"a task is one of {', '.join(TASKS)}; code is proposed in a terminal", "task")
+        offered, found = offered_settings(self.task), {}
+        for name, value in self.settings.items():
+            if name in ROLES_OF_COLUMNS and isinstance(value, str):
+                continue
+            if name not in offered:
+                raise FieldError(f"{self.task} has no setting {name!r:.80}", "settings", name)
+            with about_field("settings", name):
+                found[name] = offered[name].read(value)
+        return found
+
+
+class Drafts:
+    """The drafts in a node's directory."""
+
+    def __init__(self, home: Path) -> None:
+        self._home, self._folder = home, home / DRAFTS
+
+    def all(self) -> list[SavedDraft]:
+        """Return the drafts, oldest first; StoreError: one is damaged."""
+        return sorted(map(self._read, self._folder.glob("*.json")), key=lambda one: (one.time, one.name))
+
+    def named(self, name: str) -> SavedDraft:
+        """Return a draft; NotFoundError: there is none of this name."""
+        if not re.fullmatch(NAME, name) or not (path := self._folder / f"{name}.json").exists():
+            raise NotFoundError(f"there is no draft {name!r:.80}; it may have been signed or discarded")
+        return self._read(path)
+
+    def save(self, draft: SavedDraft) -> None:
+        """Check and keep a draft, in place of its author's earlier one of that name.
+
+        Raises:
+            FieldError: it cannot be proposed. ConflictError: there are too many.
+        """
+        draft.wanted(self._home)
+        others = {one.name: one for one in self.all()}
+        if others.pop(draft.name, draft).author != draft.author:
+            raise FieldError(f"somebody else has drafted {draft.name!r}; choose another name", "name")
+        if len(others) >= MOST_DRAFTS:
+            raise ConflictError(f"{MOST_DRAFTS} drafts wait at this site; ask a custodian to discard some")
+        self._folder.mkdir(exist_ok=True)
+        write_whole(self._folder / f"{draft.name}.json", json.dumps(asdict(draft)).encode(), private=True)
+
+    def discard(self, name: str) -> None:
+        """Delete a draft; NotFoundError: there is none of this name."""
+        (self._folder / f"{self.named(name).name}.json").unlink(missing_ok=True)
+
+    def _read(self, path: Path) -> SavedDraft:
+        try:
+            return SavedDraft(**json.loads(path.read_bytes()))
+        except (OSError, ValueError, TypeError) as error:
+            raise StoreError(f"the draft {DRAFTS}/{path.name} cannot be read; IT can delete it") from error
