@@ -46,7 +46,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
 .PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
-.PHONY: docs bench-flower bench-reputation bench-tunnel system-programs
+.PHONY: docs bench-flower bench-reputation bench-tunnel system-programs chromium
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -69,7 +69,7 @@ test-changed: lint $(CLIENTS)
 	test ! -s build/reached.txt || $(PYTEST) @build/reached.txt || test $$? = 5
 
 # What CI runs after `make test`. Tests that have failed run once more, one at a time.
-test-ci:
+test-ci: chromium
 	$(MAKE) --jobs 2 $(CLIENTS) $(TORCH)/installed $(FLOWER)/installed docs analyse
 	rm -f $(CI_RECORD)
 	$(MAKE) --jobs 2 --keep-going ci-without-torch ci-with-torch || \
@@ -83,9 +83,17 @@ ci-with-torch:
 		$$(grep -rl --include 'test_*.py' mark.torch tests)
 
 # The same command goes on after a stop or a failure. The run after a complete one begins anew.
-test-all: system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(API_CLIENTS) $(FLOWER)/installed
+test-all: chromium system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(API_CLIENTS) $(FLOWER)/installed
 	$(ON_DISK) $(PYTEST) -n 2 -m "not torch" --hypothesis-profile "more examples" --continue-from=$(RECORD)
 	mv $(RECORD) $(RECORD).complete
+
+# Debian's Chromium and nginx, for a study in a browser. Only root can install them.
+chromium:
+	@for name in chromium chromedriver nginx openssl; do \
+		PATH="$$PATH:/usr/sbin" command -v $$name > /dev/null || missing="$$missing $$name"; done; \
+	test -z "$$missing" || { echo "installing$$missing; as another user than root: sudo make chromium"; \
+		apt-get update --quiet > /dev/null && DEBIAN_FRONTEND=noninteractive apt-get install --yes --quiet \
+		--no-install-recommends chromium chromium-driver fonts-dejavu-core nginx openssl > /dev/null; }
 
 # conda-forge has no squid, so these come from the system's packages.
 system-programs:

@@ -176,10 +176,13 @@ def _written(founder: Founder, *encodings: Encoding) -> str:
 
 def _resources() -> str:
     described = json.loads((ROOT / "api" / "ledgerfed_api" / "openapi.json").read_text("utf-8"))
-    rows = (f"| `{path}` | {found['get']['summary']} |\n" for path, found in described["paths"].items())
+    rows = (
+        f"| `{'' if method == 'get' else method.upper() + ' '}{path}` | {operation['summary']} |\n"
+        for path, operations in described["paths"].items()
+        for method, operation in operations.items()
+    )
     about = (
-        "All are read with GET; `POST /v1/risks` also takes cases, and stores nothing. "
-        "With `POST /studies/{name}`, a member's own browser answers a proposal. "
+        "A resource is read with GET unless another method is named. "
         "A running node and `ledgerfed serve` describe them with examples at `/docs`, "
         "and for programs at `/openapi.json`."
     )

@@ -2,7 +2,8 @@
 
 The first of these that is valid says who asks: a bearer key, a session's cookie, a key as the browser's
 password, the account of the connection. A browser sends the last three whatever page asks, so they open the
-member's own pages and sign only if the request names no other site as its origin.
+member's own pages and sign only if the request names no other site as its origin. A site with a
+`site.toml` names its people, so there no account counts.
 """
 
 from __future__ import annotations
@@ -21,17 +22,17 @@ from starlette.types import Scope
 from ledgerfed.errors import NotFoundError
 from ledgerfed.store.keyless_signing import is_signing_keyless
 from ledgerfed.store.privacy import is_private
+from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import is_study
 from ledgerfed_api.accounts import TABLES, is_somebody_else
 from ledgerfed_api.person import Credential, Person
 from ledgerfed_api.problems import OutOfScopeError
-from ledgerfed_api.readers import EVERYTHING, KeyHolder, Role, holder_of
-from ledgerfed_api.sign_ins import is_signed_in
+from ledgerfed_api.readers import KeyHolder, Role, holder_of
+from ledgerfed_api.sign_ins import OPERATOR, session_holder
 
 STUDY_PREFIX: Final = "/studies/"
 OUT_OF_SCOPE: Final = "this key is for other studies; /v1/studies lists them, with their links"
 _PERSON: Final = "ledgerfed.person"
-_OPERATOR: Final = KeyHolder("the operator", Role.CUSTODIAN, EVERYTHING)
 _LOCAL_NAMES = ("localhost", "127.0.0.1", "[::1]")
 _FROM_ELSEWHERE = frozenset({"forwarded", "x-forwarded-for", "x-real-ip", "via"})
 """What proxies add to a request."""
@@ -79,14 +80,24 @@ def may_read(request: Request, directory: Path) -> bool:
     return not is_guarded(directory) or person_of(request).reads(directory)
 
 
+def may_get_report(request: Request) -> bool:
+    """Return whether a request gets audit reports: the member's does, and that of any of a site's people."""
+    person = person_of(request)
+    return person.sees_own or (request.app.state.setup is not None and person.scope is not None)
+
+
 def is_guarded(directory: Path) -> bool:
     """Return whether a directory is closed to strangers; a study's folder always is."""
-    return is_private(directory) or is_study(directory)
+    return is_private(directory) or is_study(directory) or has_setup(directory)
 
 
 def cookie_name(request: Request) -> str:
     """Return the name of the session's cookie; a browser has one set of cookies for all ports of a host."""
-    return "ledgerfed-" + sha256(request.headers.get("host", "").encode()).hexdigest()[:12]
+    setup = request.app.state.setup
+    return (
+        "ledgerfed-"
+        + sha256((setup.url if setup else request.headers.get("host", "")).encode()).hexdigest()[:12]
+    )
 
 
 def base_of(scope: Scope) -> str:
@@ -133,12 +144,14 @@ def is_at_home(request: Request) -> bool:
 
 def _identify(request: Request, directory: Path) -> Person:
     credential, holder = _secret_holder(request, directory)
+    is_account = not has_setup(directory) and is_at_home(request)
+    is_intended = True
     if holder is not None:
         is_intended = credential is Credential.BEARER or not _is_cross_origin(request)
         may_sign = holder.role is Role.CUSTODIAN and is_intended
-        sees_own = may_sign or is_at_home(request)
-    elif is_at_home(request):
-        credential, holder, sees_own = Credential.ACCOUNT, _OPERATOR, True
+        sees_own = may_sign or is_account
+    elif is_account:
+        credential, holder, sees_own = Credential.ACCOUNT, OPERATOR, True
         is_account_known = Path(TABLES[0]).exists()
         has_wrong_key = "authorization" in request.headers
         may_sign = is_signing_keyless(directory) and is_account_known and not has_wrong_key
@@ -151,6 +164,8 @@ def _identify(request: Request, directory: Path) -> Person:
         scope=holder.scope,
         sees_own=sees_own,
         may_sign=may_sign,
+        may_draft=holder.role is not Role.READER and is_intended,
+        subject=holder.identity if "#" in holder.identity else "",
     )
 
 
@@ -160,8 +175,12 @@ def _secret_holder(request: Request, directory: Path) -> tuple[Credential | None
     if kind.lower() == "bearer" and (holder := holder_of(directory, key.strip())):
         return Credential.BEARER, holder
     session = request.cookies.get(cookie_name(request))
-    if session and not _is_cross_origin(request) and is_signed_in(directory, session, time.time()):
-        return Credential.SESSION, _OPERATOR
+    if (
+        session
+        and not _is_cross_origin(request)
+        and (holder := session_holder(directory, session, time.time()))
+    ):
+        return Credential.SESSION, holder
     if kind.lower() == "basic" and (password := _password_in(key)):
         return Credential.PASSWORD, holder_of(directory, password)
     return None, None
@@ -174,5 +193,6 @@ def _password_in(basic: str) -> str:
 
 
 def _is_cross_origin(request: Request) -> bool:
-    host = request.headers.get("host")
-    return request.headers.get("origin") not in (None, f"http://{host}", f"https://{host}")
+    host, setup = request.headers.get("host"), request.app.state.setup
+    own = (f"http://{host}", f"https://{host}") if setup is None else (setup.origin,)
+    return request.headers.get("origin") not in (None, *own)

@@ -1,4 +1,4 @@
-"""The application: read-only resources over one store."""
+"""The application: resources over one store, and what a site's people do."""
 
 from __future__ import annotations
 
@@ -13,13 +13,18 @@ from starlette.middleware.cors import CORSMiddleware
 from starlette.types import Lifespan
 
 from ledgerfed.store import open_store
+from ledgerfed.store.site_setup import read_setup
+from ledgerfed.store.study_folders import is_study
 from ledgerfed_api import problems
+from ledgerfed_api.below_path import BelowPath
 from ledgerfed_api.cursors import open_cursor_key
+from ledgerfed_api.downloads import Downloads
 from ledgerfed_api.guard import Guard
 from ledgerfed_api.ignored import HEADER, Ignored
 from ledgerfed_api.memory import Memory
 from ledgerfed_api.openapi import TAGS, describe
 from ledgerfed_api.own_risks import OwnRisks
+from ledgerfed_api.rate_limit import RateLimit
 from ledgerfed_api.routes import (
     answers,
     epochs,
@@ -38,6 +43,8 @@ from ledgerfed_api.routes import (
     risks,
     rounds,
     sign_in,
+    site,
+    site_pages,
     studies,
     sums,
     trail,
@@ -61,7 +68,9 @@ def create_app(settings: Settings) -> FastAPI:
 
     Raises:
         StoreError: the workspace or the database cannot be used.
+        ConfigurationError: its `site.toml` is malformed.
     """
+    setup = read_setup(settings.workspace)
     store = open_store(settings.workspace, settings.database_url)
     study_apps = StudyApps(settings, create_app)
 
@@ -72,6 +81,8 @@ def create_app(settings: Settings) -> FastAPI:
         store.close()
 
     app = bare_app(lifespan)
+    if setup is not None:
+        app.add_middleware(Downloads, settings=settings)
     app.add_middleware(StudyDispatch, home=settings.workspace, apps=study_apps)
     app.add_middleware(Guard, settings=settings)
     if settings.origins:
@@ -81,6 +92,9 @@ def create_app(settings: Settings) -> FastAPI:
             allow_headers=["Authorization", "Last-Event-ID"],
             expose_headers=[HEADER],
         )
+    if setup is not None and setup.path and not is_study(settings.workspace):
+        app.add_middleware(BelowPath, path=setup.path)
+    app.state.setup, app.state.rate_limit, app.state.provider = setup, RateLimit(), None
     app.state.study_apps = study_apps
     app.state.studies = StudyDirectory(settings.workspace)
     app.state.bell = live.Bell()
@@ -131,8 +145,11 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         pages,
         answers,
         sign_in,
+        site_pages,
     ):
         app.include_router(routes.router)
+    app.include_router(site.of_researchers)
+    app.include_router(site.of_custodians)
     describe(app)
     return app
 

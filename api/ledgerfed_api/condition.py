@@ -10,6 +10,7 @@ from ledgerfed.node.runtime.health.concerns import (
     CHAIN_AWAY,
     DISK_FULL,
     LINK_FAILS,
+    MAIL_FAILS,
     NODE_STOPPED,
     POLICY_DAMAGED,
     STUDY_FAILS,
@@ -22,7 +23,15 @@ from ledgerfed.node.runtime.health.standing import LedgerSummary
 from ledgerfed.store.reading import read_round
 from ledgerfed_api.view import Desk, View
 
-OF_THE_NODE: Final = (DISK_FULL, NODE_STOPPED, CHAIN_AWAY, CERTIFICATE_EXPIRES, LINK_FAILS, POLICY_DAMAGED)
+OF_THE_NODE: Final = (
+    DISK_FULL,
+    NODE_STOPPED,
+    CHAIN_AWAY,
+    CERTIFICATE_EXPIRES,
+    LINK_FAILS,
+    POLICY_DAMAGED,
+    MAIL_FAILS,
+)
 """The kinds of concern that bear on every study of a node, and tell nothing of any."""
 OF_STUDIES: Final = (STUDY_FAILS, STUDY_HELD_UP, STUDY_WAITS)
 """The kinds that a server tells study by study, so that each reader learns only of its own."""

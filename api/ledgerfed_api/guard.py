@@ -15,9 +15,10 @@ from __future__ import annotations
 import re
 from pathlib import Path
 from typing import Final
+from urllib.parse import urlencode, urlsplit
 
 from fastapi import Request
-from fastapi.responses import Response
+from fastapi.responses import RedirectResponse, Response
 from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import MutableHeaders
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -41,10 +42,22 @@ from ledgerfed_api.problems import KeyRequiredError, OutOfScopeError, problem
 from ledgerfed_api.settings import Settings
 from ledgerfed_api.sign_ins import PATH as SIGN_IN
 
-_OPEN: Final = frozenset({"/healthz", "/readyz", "/v1/node/health", "/metrics", "/openapi.json", SIGN_IN})
+_OPEN: Final = frozenset(
+    {
+        "/healthz",
+        "/readyz",
+        "/v1/node/health",
+        "/metrics",
+        "/openapi.json",
+        SIGN_IN,
+        f"{SIGN_IN}/provider",
+        "/signed-in",
+    }
+)
 _OPEN_UNDER: Final = ("/static/", "/problems/")
 _WITHOUT_TOTALS: Final = re.compile(
     r"/(|overview|history|peers|search|banner|trail|results|sums|docs|report\.\w+|v1/history)"
+    r"|/(data|propose)|(/v1)?/drafts(/.*)?|/v1/datasets(/.*)?"
     r"|/rounds(/[^/]+)?|/members/[^/]+|(/v1)?/studies(/.*)?|/v1/federations(/[^/]+)?"
     r"|/v1/federations/[^/]+/(results|nodes|epochs|owner|disputes|sums|proofs|audit|events|updates|abi)(/.*)?"
     r"|/v1/federations/[^/]+/rounds(/[^/]+(/(updates(/[^/]+)?|scores|certificates?))?)?"
@@ -85,8 +98,9 @@ class Guard:
 
     def _refusal(self, request: Request) -> Response | None:
         directory, host = self._settings.workspace, host_of(request)
-        checks_host = self._settings.hosts or is_private(directory)
-        if checks_host and not is_known_host(host, self._settings.hosts):
+        setup = request.app.state.setup
+        named = self._settings.hosts + (f",{urlsplit(setup.url).hostname}" if setup else "")
+        if (named or is_private(directory)) and not is_known_host(host, named):
             detail = (
                 f"this server is not known as {host[:253]!r}; its operator can name it in LEDGERFED_HOSTS"
             )
@@ -102,6 +116,13 @@ class Guard:
             has_key = person_of(request).scope is not None
         except StoreError as error:
             return problem(request, error.code, str(error))
+        if (
+            not has_key
+            and setup
+            and request.method == "GET"
+            and "text/html" in request.headers.get("accept", "")
+        ):
+            return RedirectResponse(f"{setup.path}{SIGN_IN}?{urlencode({'next': request.url.path})}", 303)
         if not has_key:
             detail = (
                 "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`), "

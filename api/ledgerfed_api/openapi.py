@@ -11,9 +11,16 @@ from fastapi.openapi.utils import get_openapi
 
 from ledgerfed_api.guard import is_open
 from ledgerfed_api.problems import MEDIA_TYPE, Problem
+from ledgerfed_api.rate_limit import MOST_BYTES, MOST_REQUESTS
+from ledgerfed_api.site_schemas import EXAMPLES
 
 TAGS = [
     {"name": "studies", "description": "The studies of a consortium: proposals, answers, and links to each"},
+    {
+        "name": "site",
+        "description": "What researchers and custodians do at a site with a site.toml. A request has at most "
+        f"{MOST_BYTES} bytes, and a person sends {MOST_REQUESTS} a minute",
+    },
     {"name": "federations", "description": "Deployed contracts and their configuration"},
     {"name": "rounds", "description": "Rounds: phase, commitments, verdicts, scores, certificate, documents"},
     {"name": "nodes", "description": "The registry with its keys, and certified reputations"},
@@ -49,6 +56,12 @@ _ITSELF = {
     },
 }
 _EVERYWHERE = {"500": "The server failed", "503": "The store cannot be read"}
+_OF_THE_SITE = {
+    "403": "The person has not the role",
+    "404": "There is no such resource, or the node has no site.toml",
+    "409": "The study or draft is in another state",
+    "429": "Too many requests",
+}
 _PAGED = {"410": "The list has changed under the cursor, as by a fork"}
 _PROBLEMS = {"404": "There is no such resource", "422": "The request is malformed"}
 
@@ -91,9 +104,11 @@ def _document(app: FastAPI) -> dict[str, Any]:
     for path, operations in document["paths"].items():
         for operation in operations.values():
             _describe_problems(operation, path)
-            content = operation["responses"]["200"].get("content", {}).get("application/json")
+            content = operation["responses"].get("200", {}).get("content", {}).get("application/json")
             if content is not None and operation["operationId"] in examples:
                 content["example"] = examples[operation["operationId"]]
+            elif content is not None and operation["tags"] == ["site"]:
+                content["example"] = EXAMPLES[content["schema"]["$ref"].rpartition("/")[2]]
     document["paths"][app.openapi_url] = {"get": _ITSELF}
     document["components"]["securitySchemes"] = {"readerKey": _KEY}
     document["components"]["schemas"] = dict(sorted(schemas.items()))
@@ -119,7 +134,9 @@ def _describe_problems(operation: dict[str, Any], path: str) -> None:
             "401": "The directory is private, and no reader key was given",
             "403": "The reader key is for other studies",
         }
-    if path.startswith(("/v1/federations", "/v1/studies")):
+    if operation["tags"] == ["site"]:
+        wanted = wanted | _EVERYWHERE | _OF_THE_SITE
+    elif path.startswith(("/v1/federations", "/v1/studies")):
         wanted = wanted | _EVERYWHERE
         responses["304"] = {"description": "The copy that If-None-Match names still stands"}
     reference = {"schema": {"$ref": "#/components/schemas/Problem"}}

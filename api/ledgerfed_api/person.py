@@ -3,6 +3,7 @@
 Rules:
 - a reader gets the studies of its scope. The member's forecasts, risks and metrics go to its programs, which
   send the key themselves, and not to its browser, which sends a password whatever page asks;
+- a researcher also sees the columns of the site's data sets, and drafts studies;
 - a custodian also sees the member's own pages, and signs;
 - the node's own account sees what a custodian sees. It signs only where the directory allows that, since
   a forwarder of that account, or of root, lends it to every caller.
@@ -41,6 +42,13 @@ class Person:
     scope: ReaderScope | None = None
     sees_own: bool = False
     may_sign: bool = False
+    may_draft: bool = False
+    subject: str = ""
+
+    @property
+    def in_record(self) -> str:
+        """How the site's record names the person: with its `subject` at a provider, as names repeat."""
+        return f"{self.name or 'a stranger'} ({self.subject})".removesuffix(" ()")
 
     @property
     def reads_released(self) -> bool:

@@ -143,7 +143,7 @@ def _deed(record: StudyRecord, answer: Answer, name: Callable[[bytes], str]) -> 
 def _links(study: ListedStudy) -> StudyLinks:
     base, config = study.base, study.config
     own, federation = (
-        f"/v1/studies/{quote(study.summary.name, safe='')}",
+        f"{study.top}/v1/studies/{quote(study.summary.name, safe='')}",
         f"{base}/v1/federations/{study.summary.contract}",
     )
     if base is None or config is None:

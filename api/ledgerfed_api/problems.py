@@ -20,11 +20,12 @@ from pydantic import BaseModel, ConfigDict, Field
 from starlette.exceptions import HTTPException
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed_api.below_path import top_of
 from ledgerfed_api.sign_ins import PATH as SIGN_IN
 
 MEDIA_TYPE = "application/problem+json"
 _log = logging.getLogger(__name__)
-_POSTED = re.compile(r"/v1/risks$|(?<!/v1)/studies/[^/]+$")
+_POSTED = re.compile(r"/v1/(risks|drafts|studies)$|(?<!/v1)/studies/[^/]+$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +60,11 @@ CATALOGUE: Mapping[str, Kind] = {
     "indexing": Kind(
         503, "The index has not caught up yet", "Try again; /v1/node/health says how far it is."
     ),
+    "forbidden": Kind(
+        403, "Your role does not allow this", "Ask your site's IT for the role that detail names."
+    ),
+    "too-many": Kind(429, "Too many requests", "Wait as long as Retry-After says."),
+    "provider": Kind(502, "The site's sign-in service has failed", "Try again, or tell your site's IT."),
     "busy": Kind(503, "The server is computing for other requests", "Try again later."),
     "conflict": Kind(409, "Two statements that cannot both stand", "See detail."),
     "method-not-allowed": Kind(405, "This resource is only read", "Use GET."),
@@ -84,6 +90,24 @@ class OutOfScopeError(LedgerFedError):
     """The reader key is valid, but not for this study."""
 
     code = "out-of-scope"
+
+
+class ForbiddenError(LedgerFedError):
+    """Somebody is known, and has not the role."""
+
+    code = "forbidden"
+
+
+class TooManyError(LedgerFedError):
+    """One sender has made too many requests."""
+
+    code = "too-many"
+
+
+class ProviderError(LedgerFedError):
+    """The OpenID Connect provider does not answer, or not as it must."""
+
+    code = "provider"
 
 
 class CursorError(InvalidValueError):
@@ -163,7 +187,7 @@ def problem(request: Request, code: str, detail: str, errors: list[FieldProblem]
     """Return the problem document of a code."""
     kind = CATALOGUE[code]
     document = Problem(
-        type=f"/problems/{code}",
+        type=f"{top_of(request.scope)}/problems/{code}",
         title=kind.title,
         status=kind.status,
         detail=detail,
@@ -175,6 +199,8 @@ def problem(request: Request, code: str, detail: str, errors: list[FieldProblem]
     headers = {"Cache-Control": "no-store"}
     if code in (IndexingError.code, BusyError.code):
         headers["Retry-After"] = "2"
+    elif code == TooManyError.code:
+        headers["Retry-After"] = "60"
     elif kind.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         _log.error("%s %s: %s", document.trace_id, request.url.path, detail)
     body = document.model_dump_json().encode()
@@ -195,6 +221,9 @@ def _answer(request: Request, error: Exception) -> Response:
             return refusal
         case HTTPException():
             return problem(request, "not-found", f"there is nothing at {request.url.path}")
+        case InvalidValueError() if path := getattr(error, "field", ()):
+            named = FieldProblem(pointer="/".join(("body", *path)), detail=str(error))
+            return problem(request, error.code, str(error), [named])
         case LedgerFedError() if error.code in CATALOGUE:
             return problem(request, error.code, str(error))
         case _:
@@ -205,6 +234,8 @@ def _answer(request: Request, error: Exception) -> Response:
 def _methods_of(path: str) -> str:
     if path == SIGN_IN:
         return "GET, POST, DELETE"
+    if re.search(r"/v1/drafts/[^/]+$", path):
+        return "GET, DELETE"
     return "GET, POST" if _POSTED.search(path) else "GET"
 
 

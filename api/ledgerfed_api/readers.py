@@ -7,7 +7,7 @@ Rules:
   with a scope for none at all, and can still revoke it;
 - of statistics, a key reads only what is released, unless it is for exact totals, as all keys of earlier
   releases are. Any other has a prefix, so that an earlier release takes it for none;
-- a custodian's key has a prefix of its own, so no earlier key gains the role;
+- the keys of custodians and researchers have prefixes of their own, so no earlier key gains a role;
 - a study's folder has no keys: they are those of the consortium's directory.
 """
 
@@ -31,13 +31,14 @@ FILE: Final = "readers.json"
 ROOT, ALL = ".", "*"
 """In a scope: the federation of the directory itself; and that with all studies, later ones included."""
 _RELEASED: Final = "released:"
-_CUSTODIAN: Final = "custodian:"
+_CUSTODIAN, _RESEARCHER = "custodian:", "researcher:"
 
 
 class Role(StrEnum):
     """What the holder of a key may do; `person` has the rules."""
 
     READER = "reader"
+    RESEARCHER = "researcher"
     CUSTODIAN = "custodian"
 
 
@@ -63,23 +64,31 @@ EVERYTHING: Final = ReaderScope(frozenset({ALL}))
 
 @dataclass(frozen=True, slots=True)
 class KeyHolder:
-    """Whom a key was issued to, and for what."""
+    """Whom a key was issued to, and for what. `identity` is the key's hash, or a provider's subject."""
 
     name: str
     role: Role
     scope: ReaderScope
+    identity: str = ""
+
+    @classmethod
+    def of_site(cls, name: str, role: Role, identity: str) -> KeyHolder:
+        """Return one of the site's people, who read all studies; only a custodian reads exact totals."""
+        return cls(name, role, ReaderScope(EVERYTHING.studies, is_exact=role is Role.CUSTODIAN), identity)
 
 
 def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY, role: Role = Role.READER) -> str:
     """Return a new key for the reader `name`; it is shown only now."""
     if role is Role.CUSTODIAN and scope != EVERYTHING:  # a check of a table names the other studies
         raise InvalidValueError("a custodian answers for every study of the site; leave out --study")
+    if role is Role.RESEARCHER and scope.is_exact:
+        raise InvalidValueError("a researcher reads statistics as they are released; leave out --exact")
     readers = _readers(directory)
     if name in readers:
         raise ConflictError(f"{name} has a key; take it back first (--revoke), or choose another name")
     key = secrets.token_urlsafe(32)
     limits = "" if scope.studies == ROOT_ONLY.studies else " " + ",".join(sorted(scope.studies))
-    prefix = _CUSTODIAN if role is Role.CUSTODIAN else _RELEASED * (not scope.is_exact)
+    prefix = _RELEASED * (not scope.is_exact) if role is Role.READER else f"{role}:"
     _write(directory, {**readers, name: prefix + _hash(key) + limits})
     return key
 
@@ -94,7 +103,12 @@ def dismiss(directory: Path, name: str) -> None:
 
 def holder_of(directory: Path, key: str) -> KeyHolder | None:
     """Return whose a key is; None if it is nobody's."""
-    asked = _hash(key).encode()
+    return holder_by_hash(directory, _hash(key))
+
+
+def holder_by_hash(directory: Path, digest: str) -> KeyHolder | None:
+    """Return whose the key with this `KeyHolder.identity` is; None once it is revoked."""
+    asked = digest.encode()
     for known, holder in _holders(directory):
         if hmac.compare_digest(asked, known.encode(errors="replace")):
             return holder
@@ -115,11 +129,11 @@ def is_reader(directory: Path, key: str) -> bool:
 def _holders(directory: Path) -> Iterator[tuple[str, KeyHolder]]:
     """Yield each key's hash, and its holder."""
     for name, stored in _readers(directory).items():
-        prefix = next(filter(stored.startswith, (_CUSTODIAN, _RELEASED)), "")
+        prefix = next(filter(stored.startswith, (_CUSTODIAN, _RESEARCHER, _RELEASED)), "")
         known, is_limited, studies = stored.removeprefix(prefix).partition(" ")
         named = frozenset(studies.split(",") if is_limited else [ROOT])
-        role = Role.CUSTODIAN if prefix == _CUSTODIAN else Role.READER
-        yield known, KeyHolder(name, role, ReaderScope(named, is_exact=prefix != _RELEASED))
+        role = {_CUSTODIAN: Role.CUSTODIAN, _RESEARCHER: Role.RESEARCHER}.get(prefix, Role.READER)
+        yield known, KeyHolder(name, role, ReaderScope(named, is_exact=prefix in ("", _CUSTODIAN)), known)
 
 
 def _hash(key: str) -> str:

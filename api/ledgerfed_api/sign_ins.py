@@ -1,8 +1,10 @@
-"""The operator's sign-in links, and the browser sessions that they begin.
+"""Browser sessions, and the operator's sign-in links.
 
 Rules:
 - a link works once, within LINK_SECONDS; its session has another secret, and lasts SESSION_SECONDS;
-- each is a file in the node's directory that is named by its secret's hash and holds the time of its end. So
+- a session that a key has begun ends when that key is revoked;
+- each is a file in the node's directory that is named by its secret's hash and holds the time of its end,
+  and in a second line whose session it is, unless the operator's. So
   only who can write there makes a link, and of two who open it at once only one can delete it;
 - the files are hidden, which keeps them out of backups: a restored node has nobody signed in.
 
@@ -14,6 +16,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import hashlib
+import json
 import secrets
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -23,19 +26,19 @@ from typing import Final
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.store.study_folders import consortium_home
+from ledgerfed_api.readers import EVERYTHING, KeyHolder, Role, holder_by_hash
 
 PATH: Final = "/sign-in"
 LINK_SECONDS: Final = 15 * 60
 SESSION_SECONDS: Final = 12 * 3600
+OPERATOR: Final = KeyHolder("the operator", Role.CUSTODIAN, EVERYTHING)
 _PREFIX, _LINK, _SESSION = ".sign-in.", "link", "session"
 
 
 def issue_link(directory: Path, now: float) -> str:
     """Return the secret of a new link, and delete the links and sessions that have expired."""
     with _home_of(directory) as home:
-        for path in home.glob(f"{_PREFIX}*"):
-            if not _is_valid(path, now):
-                _deleted(path)
+        _sweep(home, now)
         return _issue(home, _LINK, now + LINK_SECONDS)
 
 
@@ -50,10 +53,36 @@ def begin_session(directory: Path, link: str, now: float) -> str:
         return _issue(home, _SESSION, now + SESSION_SECONDS)
 
 
+def begin_session_of(directory: Path, holder: KeyHolder, now: float, *, by_key: bool) -> str:
+    """Return the secret of a new session of a key's holder, or of somebody whom a provider has signed in."""
+    who = [holder.identity] if by_key else [holder.name, holder.role, holder.identity]
+    with _home_of(directory) as home:
+        _sweep(home, now)
+        return _issue(home, _SESSION, now + SESSION_SECONDS, f"\n{json.dumps(who)}")
+
+
+def session_holder(directory: Path, session: str, now: float) -> KeyHolder | None:
+    """Return whose session has this secret; None if there is none, or it has ended."""
+    with _home_of(directory) as home:
+        path = _path(home, _SESSION, session)
+        try:
+            written = path.read_bytes().partition(b"\n")[2] if _is_valid(path, now) else None
+            who = None if written is None else json.loads(written or b"[]")
+        except (FileNotFoundError, ValueError):  # it has just ended, or is damaged
+            return None
+    match who:
+        case []:
+            return OPERATOR
+        case [str(digest)]:
+            return holder_by_hash(directory, digest)
+        case [str(name), str(role), str(identity)] if role in tuple(Role):
+            return KeyHolder.of_site(name, Role(role), identity)
+    return None
+
+
 def is_signed_in(directory: Path, session: str, now: float) -> bool:
     """Return whether a session with this secret has begun, and not ended."""
-    with _home_of(directory) as home:
-        return _is_valid(_path(home, _SESSION, session), now)
+    return session_holder(directory, session, now) is not None
 
 
 def end_session(directory: Path, session: str) -> None:
@@ -80,9 +109,15 @@ def _home_of(directory: Path) -> Iterator[Path]:
         ) from error
 
 
-def _issue(home: Path, kind: str, end: float) -> str:
+def _sweep(home: Path, now: float) -> None:
+    for path in home.glob(f"{_PREFIX}*"):
+        if not _is_valid(path, now):
+            _deleted(path)
+
+
+def _issue(home: Path, kind: str, end: float, whose: str = "") -> str:
     secret = secrets.token_urlsafe(32)
-    write_whole(_path(home, kind, secret), str(int(end)).encode())
+    write_whole(_path(home, kind, secret), f"{int(end)}{whose}".encode())
     return secret
 
 
@@ -92,7 +127,7 @@ def _path(home: Path, kind: str, secret: str) -> Path:
 
 def _is_valid(path: Path, now: float) -> bool:
     try:
-        return now < int(path.read_bytes())
+        return now < int(path.read_bytes().partition(b"\n")[0])
     except (FileNotFoundError, ValueError):  # a damaged one lets nobody in, and a new link replaces it
         return False
 

@@ -27,6 +27,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study, study_folders, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, is_guarded, person_of
+from ledgerfed_api.below_path import top_of
 from ledgerfed_api.condition import study_concerns
 from ledgerfed_api.demo_federations import name_below, other_federations
 from ledgerfed_api.problems import KeyRequiredError
@@ -44,7 +45,8 @@ _REASON_AT_HOME: Final = "`ledgerfed study list` on the member's machine gives t
 class ListedStudy:
     """A study with its signed `record`, which a root study and a damaged one lack.
 
-    Its resources are below `base`, and its rules are `config`; both are None if it has no rounds here.
+    Its resources are below `base`, and its rules are `config`; both are None if it has no rounds here. All
+    paths of the server begin with `top`.
     """
 
     summary: StudySummary
@@ -52,11 +54,12 @@ class ListedStudy:
     base: str | None
     config: FederationConfig | None
     concerns: tuple[Concern, ...]
+    top: str = ""
 
     @property
     def page(self) -> str:
         """The path of its page."""
-        return page_of(self.summary.folder, self.summary.name)
+        return self.top + page_of(self.summary.folder, self.summary.name)
 
     @property
     def is_held_up(self) -> bool:
@@ -124,9 +127,8 @@ class StudyDirectory:
         for summary in filter(self._is_served, summaries):
             record = None if summary.is_root else records.get(summary.name)
             shown = _without_secrets(summary, record, told, at_home=at_home)
-            found.append(
-                (self._listed(shown, record, request, at_home=at_home), _covers(scope, summary.folder))
-            )
+            listed = self._listed(shown, record, request, at_home=at_home)
+            found.append((replace(listed, top=top_of(request.scope)), _covers(scope, summary.folder)))
         return found
 
     def _summaries(self, request: Request) -> list[StudySummary]:

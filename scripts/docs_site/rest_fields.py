@@ -66,7 +66,8 @@ def _request(method: str, path: str, operation: Json) -> Iterator[str]:
     yield operation.get("description", "")
     if "requestBody" in operation:
         yield f"Body: {_content(operation['requestBody'])}."
-    if answer := _content(operation["responses"]["200"]):
+    responses = operation["responses"]
+    if answer := _content(responses[min(responses)]):
         yield f"Answer: {answer}."
     yield _table("parameter", [(_parameter(one), one["schema"]) for one in operation.get("parameters", [])])
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import write_api_examples
 from fastapi import routing
-from ledgerfed_api import result_schemas, risk_schemas, schemas, study_schemas
+from ledgerfed_api import result_schemas, risk_schemas, schemas, site_schemas, study_schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
@@ -60,7 +60,7 @@ def test_the_committed_examples_are_what_a_server_says() -> None:
 def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
     checked = 0
     for _, operation in _operations(document):
-        content = operation["responses"]["200"]["content"].get("application/json", {})
+        content = operation["responses"].get("200", {}).get("content", {}).get("application/json", {})
         if "$ref" in content.get("schema", {}):
             model = (
                 vars(schemas)
@@ -69,10 +69,11 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
                 | vars(result_schemas)
                 | vars(study_schemas)
                 | vars(history)
+                | vars(site_schemas)
             )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 45
+    assert checked == 61
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:
@@ -83,7 +84,7 @@ def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(documen
         assert operation["tags"]
         assert operation["summary"]
         assert operation["description"]
-        content = operation["responses"]["200"]["content"]
+        content = {} if "303" in operation["responses"] else operation["responses"]["200"]["content"]
         assert all("schema" in body for body in content.values()), path
         if "application/json" in content and path != "/openapi.json":
             assert "example" in content["application/json"], path

@@ -18,7 +18,7 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 DOCS = Path(__file__).parents[2] / "docs"
 LACKS = {"north": "vitals", "south": "vitals", "patch": "labs", "watch": "labs"}
 
-pytestmark = [pytest.mark.integration, pytest.mark.ci, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1200)]
 
 
 def test_four_nodes_with_disjoint_modalities_get_one_model_and_its_report(tmp_path):

@@ -1,4 +1,4 @@
-"""A member answers a proposal in its browser. Nothing else that is served signs anything.
+"""A member without a `site.toml` answers a proposal in its browser; one with it uses `routes.site`.
 
 Rules:
 - only the page of a running node takes an answer; `ledgerfed serve` never does;
@@ -44,6 +44,10 @@ def require_member(request: Request) -> None:
     """Raise NotFoundError unless somebody who may sign has meant to send the request."""
     if person_of(request).credential is not Credential.BEARER:
         require_own_page(request)
+    if request.app.state.setup is not None:
+        raise NotFoundError(
+            "this site names its data sets, and takes no path; send the answer to /v1/studies"
+        )
     if not may_answer(request):
         raise NotFoundError(
             "only the member answers: on its node's own page after signing in (`ledgerfed key link`), with a "

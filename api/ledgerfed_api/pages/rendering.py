@@ -22,6 +22,7 @@ from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, 
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed_api.access import STUDY_PREFIX, base_of, may_read, person_of, route_path
+from ledgerfed_api.below_path import top_of
 from ledgerfed_api.condition import OF_THE_NODE, concerns_of
 from ledgerfed_api.demo_federations import TOP
 from ledgerfed_api.pages.contexts import Page
@@ -79,13 +80,15 @@ def rendered(
         "has_session": person.credential is Credential.SESSION,
         "own": person.sees_own and (directory / "member.json").exists(),
         "base": base,
+        "top": top_of(request.scope),
+        "has_people": request.app.state.setup is not None,
         "path": route_path(request.scope),
         "overview": base + ("/overview" if is_listed or TOP in request.scope else "/"),
         "demo": demo_bar(request.scope, directory),
         "listed": is_listed,
         "study_option": "",
         "reads_all_pages": is_reader,
-        "study_page": is_study_of_many and page_of(directory, frame["federation"]),
+        "study_page": is_study_of_many and top_of(request.scope) + page_of(directory, frame["federation"]),
         "stream": frame["contract"] and f"{base}/v1/federations/{frame['contract']}/events",
         "banner": f"{base}/banner",
         "concerns": banner_concerns(request, desk),
@@ -99,9 +102,11 @@ def rendered(
     return _small(request, body, "text/html")
 
 
-def sign_in_page(request: Request) -> Response:
-    """Return the page of a sign-in link; strangers get it, so it has no frame."""
-    return _small(request, _templates().get_template("sign_in.html").render().encode(), "text/html")
+def sign_in_page(request: Request, target: str, refusal: str = "") -> Response:
+    """Return the page of a sign-in, which leads to `target`; strangers get it, so it has no frame."""
+    context = {"top": top_of(request.scope), "setup": request.app.state.setup, "target": target}
+    body = _templates().get_template("sign_in.html").render(context, refusal=refusal)
+    return _small(request, body.encode(), "text/html")
 
 
 def banner(request: Request, desk: Desk, *, of_node: bool = False) -> Response:

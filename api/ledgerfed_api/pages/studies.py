@@ -22,7 +22,8 @@ from ledgerfed.node.runtime.studies.overview import Part
 from ledgerfed.node.runtime.studies.wording import for_people, proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.study_folders import consortium_home, is_study
-from ledgerfed_api.access import may_read, person_of
+from ledgerfed_api.access import may_get_report, may_read, person_of
+from ledgerfed_api.below_path import top_of
 from ledgerfed_api.pages.answering import may_answer
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
@@ -52,6 +53,7 @@ def studies_page(request: Request, desk: Desk) -> Response:
         "cards": cards[::-1],
         "waiting": [card for card in cards if card["item"].waits],
         "members": members,
+        "drafts": _drafts(request),
         "is_stranger": is_stranger,
         "proposing": _command("ledgerfed study propose NAME TABLE --purpose TEXT", request, home),
     }
@@ -86,21 +88,40 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         if record and record.start is None
         else {},
         "settings": for_people(proposed_in_words(record, loads=may_load(record, None)))
-        if record and person_of(request).sees_own
+        if record and (person_of(request).sees_own or person_of(request).may_draft)
         else {},
         "may_answer": may_answer(request),
+        "form": _answer_form(request, study),
         "signing_in": request.app.state.answer
         and _command("ledgerfed key link", request, desk.settings.workspace),
         "predecessor_page": earlier and earlier.page,
-        "reports": person_of(request).sees_own and request.app.state.report is not None,
+        "reports": may_get_report(request) and request.app.state.report is not None,
         "study_page": study.page,
         "study_shown": True,
-        "base": study.base or "",
+        "base": study.base or study.top,
         "overview": f"{study.base}/overview",
         "own": card["own"],
         "reads_all_pages": study.base is not None,
     }
     return rendered(request, frame, "study.html", context)
+
+
+def _drafts(request: Request) -> list[Any]:
+    """Return the site's drafts, for those who may see them."""
+    if request.app.state.setup is None or not person_of(request).may_draft:
+        return []
+    from ledgerfed.sdk.drafts import Drafts
+
+    return Drafts(consortium_home(request.app.state.desk.settings.workspace)).all()
+
+
+def _answer_form(request: Request, study: ListedStudy) -> dict[str, Any] | None:
+    """Return the forms of a custodian at a site with people."""
+    if request.app.state.setup is None or study.record is None or not may_answer(request):
+        return None
+    from ledgerfed_api.pages.answer_form import answer_form
+
+    return answer_form(request, study.summary, study.record)
 
 
 def _hashes(request: Request, study: ListedStudy) -> dict[str, Any]:
@@ -130,7 +151,7 @@ def _of_the_node(request: Request, desk: Desk, frame: dict[str, Any]) -> dict[st
     if frame["consortium"]:
         return {}
     concerns = banner_concerns(request, desk, of_node=True)
-    return {"concerns": concerns, "banner": "/banner?of_node=true", "stream": ""}
+    return {"concerns": concerns, "banner": f"{top_of(request.scope)}/banner?of_node=true", "stream": ""}
 
 
 def _card(request: Request, study: ListedStudy) -> dict[str, Any]:

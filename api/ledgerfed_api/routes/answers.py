@@ -1,4 +1,4 @@
-"""The one route that signs: a member's answer to a proposal.
+"""A member's answer to a proposal, with the path of its table.
 
 Internal: it may change in any release.
 """

@@ -13,7 +13,7 @@ from fastapi.responses import HTMLResponse, JSONResponse, Response
 
 from ledgerfed.audit.updates import RowVerdict
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed_api.access import base_of, may_read, person_of, require_home, require_reader
+from ledgerfed_api.access import base_of, may_get_report, may_read, person_of, require_home, require_reader
 from ledgerfed_api.access import is_at_home as is_at_home  # a release had it here
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
@@ -311,7 +311,7 @@ def _json(document: dict[str, Any]) -> Response:
 
 def _writes_reports(request: Request) -> Callable[[str], bytes] | None:
     """Return what writes a report of the given kind, None where nobody may ask for it."""
-    return request.app.state.report if person_of(request).sees_own else None
+    return request.app.state.report if may_get_report(request) else None
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""A browser signs in with the link of `ledgerfed key link`, and signs out.
+"""A browser signs in with the link of `ledgerfed key link`, a key or its site's provider, and signs out.
 
 The link has its secret in the fragment, which reaches no proxy's log; the page's script sends it in a body.
 
@@ -7,20 +7,32 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import re
 import time
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
+from urllib.parse import quote, unquote
 
 from fastapi import APIRouter, Request
-from fastapi.responses import HTMLResponse, JSONResponse, Response
+from fastapi.responses import HTMLResponse, JSONResponse, RedirectResponse, Response
 from pydantic import Field
 
+from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed_api.access import cookie_name, require_own_page
+from ledgerfed_api.below_path import top_of
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.pages.rendering import HEADERS, sign_in_page
+from ledgerfed_api.problems import CATALOGUE, ForbiddenError, ProviderError
+from ledgerfed_api.readers import holder_of
 from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.schemas import Schema
-from ledgerfed_api.sign_ins import PATH, SESSION_SECONDS, begin_session, end_session
+from ledgerfed_api.sign_ins import PATH, SESSION_SECONDS, begin_session, begin_session_of, end_session
 
+if TYPE_CHECKING:
+    from ledgerfed_api.oidc import SignIns
+
+BACK, _PENDING = "/signed-in", "-pending"
+_UNKEPT: Final = HEADERS | {"Cache-Control": "no-store"}
+_REDIRECT: Final[dict[str, Any]] = {"response_class": RedirectResponse, "status_code": 303}
 _STATE: Final[dict[str, Any]] = {
     "schema": {"type": "object", "properties": {"signed_in": {"type": "boolean"}}},
     "example": {"signed_in": True},
@@ -34,12 +46,16 @@ _CHANGE: Final[dict[str, Any]] = {
 class SignInLink(Schema):
     """What the script of the sign-in page sends."""
 
-    secret: str = Field(max_length=200, description="What follows # in the link")
+    secret: str = Field(
+        max_length=200, description="What follows # in the link; at a site with people, or a key"
+    )
 
 
 def _admit(request: Request) -> None:
     if request.method != "GET":
         require_own_page(request)
+    if request.app.state.setup is not None and request.method != "GET":
+        request.app.state.rate_limit.count(request.client.host if request.client else "", time.monotonic())
 
 
 class _OfOwnPage(GuardedRoute):
@@ -52,13 +68,44 @@ router = APIRouter(route_class=_OfOwnPage, tags=["dashboard"])
 @router.get(PATH, summary="Page: sign in", response_class=HTMLResponse)
 def show_sign_in(request: Request) -> Response:
     """Where the link of `ledgerfed key link` leads; it tells nothing of the federation."""
-    return sign_in_page(request)
+    return sign_in_page(request, _next(request, request.query_params.get("next", "")))
 
 
 @router.post(PATH, summary="Sign in", **_CHANGE)
 def sign_in(request: Request, desk: DeskOf, link: SignInLink) -> Response:
-    """Use up a link, and set the cookie of a custodian's session; only the page's own script can."""
-    return _with_cookie(request, begin_session(desk.settings.workspace, link.secret, time.time()))
+    """Use up a link or take a key, and set the cookie of a session; only the page's own script can."""
+    directory, now = desk.settings.workspace, time.time()
+    if request.app.state.setup is not None and (holder := holder_of(directory, link.secret)):
+        return _with_cookie(request, begin_session_of(directory, holder, now, by_key=True))
+    return _with_cookie(request, begin_session(directory, link.secret, now))
+
+
+@router.get(f"{PATH}/provider", summary="Sign in at the site's provider", **_REDIRECT)
+def begin_sign_in(request: Request) -> Response:
+    """Send the browser to the OpenID Connect provider that `site.toml` names."""
+    url, secret = _provider(request).begin(time.time())
+    answer = RedirectResponse(url, 303, _UNKEPT)
+    wanted = quote(_next(request, request.query_params.get("next", "")), safe="")
+    _set_cookie(request, answer, _PENDING, f"{secret}~{wanted}", 600)
+    return answer
+
+
+@router.get(BACK, summary="Where the provider sends a browser back", **_REDIRECT)
+def finish_sign_in(request: Request, desk: DeskOf) -> Response:
+    """Begin the session of whom the provider has signed in, with the role of that person's group."""
+    secret, _, wanted = request.cookies.get(cookie_name(request) + _PENDING, "").partition("~")
+    provider, target = _provider(request), _next(request, unquote(wanted))
+    try:
+        holder = provider.finish(secret, request.query_params, time.time())
+    except (ForbiddenError, ProviderError) as error:
+        refusal = sign_in_page(request, target, str(error))
+        refusal.status_code = CATALOGUE[error.code].status
+        return refusal
+    answer = RedirectResponse(target, 303, _UNKEPT)
+    session = begin_session_of(desk.settings.workspace, holder, time.time(), by_key=False)
+    _set_cookie(request, answer, "", session, SESSION_SECONDS)
+    _set_cookie(request, answer, _PENDING, "", 0)
+    return answer
 
 
 @router.delete(PATH, summary="Sign out", **_CHANGE)
@@ -68,14 +115,41 @@ def sign_out(request: Request, desk: DeskOf) -> Response:
     return _with_cookie(request, "")
 
 
+def _provider(request: Request) -> SignIns:
+    state = request.app.state
+    if state.setup is None or state.setup.oidc is None:
+        raise NotFoundError("this site has no provider; sign in with a key or a link")
+    if state.provider is None:
+        from ledgerfed_api.oidc import SignIns
+
+        try:
+            state.provider = SignIns(state.setup.oidc, state.setup.link(BACK))
+        except ConfigurationError as error:
+            raise ProviderError(str(error)) from error
+    found: SignIns = state.provider
+    return found
+
+
+def _next(request: Request, wanted: str) -> str:
+    """Return the page that was asked for before the sign-in, if it is one of this server's."""
+    top = top_of(request.scope)
+    return wanted if re.fullmatch(rf"{re.escape(top)}(/[\w.~%-]+)+", wanted, re.ASCII) else f"{top}/"
+
+
 def _with_cookie(request: Request, session: str) -> Response:
-    answer = JSONResponse({"signed_in": bool(session)}, headers=HEADERS | {"Cache-Control": "no-store"})
+    answer = JSONResponse({"signed_in": bool(session)}, headers=_UNKEPT)
+    _set_cookie(request, answer, "", session, SESSION_SECONDS if session else 0)
+    return answer
+
+
+def _set_cookie(request: Request, answer: Response, suffix: str, value: str, seconds: int) -> None:
+    setup = request.app.state.setup
     answer.set_cookie(
-        cookie_name(request),
-        session,
-        max_age=SESSION_SECONDS if session else 0,
-        secure=request.headers["origin"].startswith("https:"),
+        cookie_name(request) + suffix,
+        value,
+        max_age=seconds,
+        path=top_of(request.scope) or "/",
+        secure=(setup.origin if setup else request.headers["origin"]).startswith("https:"),
         httponly=True,
         samesite="lax",
     )
-    return answer

@@ -1,0 +1,180 @@
+"""What a site's researchers and custodians do: data sets, drafts, answers to studies, and the record.
+
+Each route is in the router of the least role that it takes, and is a thin call of the SDK. A directory
+without a `site.toml` has none of them.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Annotated, Any, Final
+
+from fastapi import APIRouter, Depends, Path, Query, Request
+
+from ledgerfed.errors import NotFoundError
+from ledgerfed.store.site_record import entries
+from ledgerfed.store.study_folders import is_study
+from ledgerfed_api import site_schemas as schemas
+from ledgerfed_api.access import person_of, require_own_page
+from ledgerfed_api.guarded_route import GuardedRoute
+from ledgerfed_api.person import Credential
+from ledgerfed_api.problems import ForbiddenError
+from ledgerfed_api.rate_limit import MOST_BYTES
+from ledgerfed_api.readers import Role
+
+if TYPE_CHECKING:
+    from ledgerfed_api.site_desk import SiteDesk
+else:
+    SiteDesk = Any  # the SDK is loaded by the first such request
+
+MOST_ENTRIES: Final = 200
+
+
+def require_role(request: Request, role: Role) -> None:
+    """Raise unless the site has people, and the request's has this role and has meant to send it."""
+    if request.app.state.setup is None or is_study(request.app.state.desk.settings.workspace):
+        raise NotFoundError(
+            "this node has no site.toml, which names its people's data sets; IT can write one"
+        )
+    person = person_of(request)
+    if request.method != "GET" and person.credential is not Credential.BEARER:
+        require_own_page(request)
+    if not (person.may_sign if role is Role.CUSTODIAN else person.may_draft):
+        raise ForbiddenError(f"this takes the role {role}; ask your site's IT for it")
+    if request.method != "GET":
+        request.app.state.rate_limit.count(person.in_record, time.monotonic())
+
+
+def _router(role: Role) -> APIRouter:
+    admit: Callable[[Request], None] = lambda request: require_role(request, role)  # noqa: E731
+    limits = {"most_bytes": MOST_BYTES, "remedy": "send a shorter plan or mapping", "admit": admit}
+    return APIRouter(prefix="/v1", tags=["site"], route_class=type(f"Of{role.name}", (GuardedRoute,), limits))
+
+
+def site_desk(request: Request) -> SiteDesk:
+    """Return the site as the request's person reaches it."""
+    from ledgerfed_api import site_desk
+
+    return site_desk.SiteDesk(request)
+
+
+Site = Annotated[SiteDesk, Depends(site_desk)]
+Name = Annotated[str, Path(max_length=200, examples=["aspirin"])]
+of_researchers, of_custodians = _router(Role.RESEARCHER), _router(Role.CUSTODIAN)
+
+
+@of_researchers.get("/datasets", summary="The site's data sets")
+def list_datasets(site: Site) -> schemas.DataSets:
+    """For researchers: the names by which requests mean them."""
+    return schemas.DataSets(items=[schemas.DataSetItem(**_about(site, name)) for name in site.site.datasets])
+
+
+@of_researchers.get("/datasets/{name}", summary="A data set's columns")
+def get_dataset(site: Site, name: Name) -> schemas.DataSetColumns:
+    """For researchers: the names and kinds of its columns, and none of its values."""
+    return schemas.DataSetColumns(**_about(site, name), tables=site.columns(name))
+
+
+@of_researchers.get("/drafts", summary="The drafts that wait for a custodian")
+def list_drafts(site: Site) -> schemas.DraftList:
+    """For researchers. Other sites know nothing of a draft."""
+    return schemas.DraftList(items=[*map(site.shown, site.drafts.all())])
+
+
+@of_researchers.post("/drafts", summary="Draft a study")
+def save_draft(site: Site, draft: schemas.NewDraft) -> schemas.DraftItem:
+    """For researchers. It replaces their own draft of that name; nothing is signed, and no row is read."""
+    return site.shown(site.save(draft))
+
+
+@of_researchers.get("/drafts/{name}", summary="One draft")
+def get_draft(site: Site, name: Name) -> schemas.DraftItem:
+    """For researchers. A custodian signs it by its `digest`."""
+    return site.shown(site.drafts.named(name))
+
+
+@of_researchers.delete("/drafts/{name}", summary="Discard a draft")
+def discard_draft(site: Site, name: Name) -> schemas.DraftList:
+    """For its author, or a custodian. The answer has the drafts that are left."""
+    site.discard(name)
+    return list_drafts(site)
+
+
+@of_custodians.post("/drafts/{name}/check", summary="Check a draft against its data set")
+def check_draft(site: Site, name: Name, check: schemas.DraftCheck) -> schemas.Checked:
+    """For custodians: what would be proposed, and what of it all members would see. Nothing is signed."""
+    return site.check_draft(name, check)
+
+
+@of_custodians.post("/studies", summary="Sign a draft")
+def propose_study(site: Site, consent: schemas.SignedDraft) -> schemas.Outcome:
+    """For custodians. It proposes the study, and approves it with the draft's data set."""
+    return site.propose(consent)
+
+
+@of_custodians.post("/studies/{name}/check", summary="Check a data set against a study")
+def check_study(site: Site, name: Name, check: schemas.DataCheck) -> schemas.Checked:
+    """For custodians: missing and out-of-range values of each column. Nothing is signed."""
+    return site.check(name, check)
+
+
+@of_custodians.post("/studies/{name}/approval", summary="Approve a study")
+def approve_study(site: Site, name: Name, approval: schemas.Approval) -> schemas.Outcome:
+    """For custodians. The data set remembers the mapping. A study that runs code is refused."""
+    return site.approve(name, approval)
+
+
+@of_custodians.post("/studies/{name}/decline", summary="Decline or leave a study")
+def decline_study(site: Site, name: Name, refusal: schemas.Refusal) -> schemas.Outcome:
+    """For custodians. What the site has sent stays in the study's results."""
+    own = site.site.studies[name].status.own
+    expose = own.member if own and refusal.expose else None
+    return site.act(name, "decline", refusal, lambda study: study.decline(refusal.reason, expose=expose))
+
+
+@of_custodians.post("/studies/{name}/start", summary="Start a study now")
+def start_study(site: Site, name: Name) -> schemas.Outcome:
+    """For custodians. It starts with those who have approved."""
+    return site.act(name, "start", None, lambda study: study.start())
+
+
+@of_custodians.post("/studies/{name}/invitations", summary="Invite further members")
+def invite_to_study(site: Site, name: Name, guests: schemas.Members) -> schemas.Outcome:
+    """For custodians. They take part if every approver has invited them."""
+    return site.act(name, "invite", guests, lambda study: study.invite(*guests.members))
+
+
+@of_custodians.post("/studies/{name}/removals", summary="Vote to go on without members")
+def remove_from_study(site: Site, name: Name, lost: schemas.Members) -> schemas.Outcome:
+    """For custodians: the way out while a study's first sum waits for a member."""
+    return site.act(name, "remove", lost, lambda study: [*map(study.remove, lost.members)])
+
+
+@of_custodians.post("/studies/{name}/close", summary="Vote to close a study")
+def close_study(site: Site, name: Name, closure: schemas.Closure) -> schemas.Outcome:
+    """For custodians. A proposer withdraws its proposal so; nothing is erased."""
+    return site.act(name, "close", closure, lambda study: study.close(closure.reason))
+
+
+@of_custodians.get("/record", summary="Who signed or downloaded what")
+def get_record(
+    site: Site,
+    before: Annotated[
+        int | None, Query(ge=0, description="The `earlier` of an answer", examples=[200])
+    ] = None,
+) -> schemas.SiteRecord:
+    """For custodians: the newest 200 entries of the site's record."""
+    known = entries(site.home)[:before]
+    items = [
+        schemas.RecordEntry(**{key: one[key] for key in schemas.RecordEntry.model_fields if key in one})
+        for one in reversed(known[-MOST_ENTRIES:])
+    ]
+    return schemas.SiteRecord(items=items, earlier=(len(known) - len(items)) or None)
+
+
+def _about(site: SiteDesk, name: str) -> dict[str, Any]:
+    declared = site.data(name).declared
+    return {"name": name, "kind": declared.kind, "description": declared.description}

@@ -1,0 +1,223 @@
+"""Does for a site's people what the SDK does for its operator.
+
+Rules:
+- a request names a data set, and never a path or a query;
+- one request signs at a time. The newest one that was carried out for a study is not carried out again;
+- only a running node signs, and never for a study that runs a member's code.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import quote
+
+from fastapi import Request
+from pydantic import BaseModel
+
+from ledgerfed.errors import (
+    ConfigurationError,
+    ConflictError,
+    InvalidValueError,
+    LedgerFedError,
+    NotFoundError,
+)
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.sdk.consortium import Consortium, ConsortiumStudy
+from ledgerfed.sdk.datasets import MappedColumn, SiteData
+from ledgerfed.sdk.drafts import TASKS, Drafts, FieldError, SavedDraft, about_field
+from ledgerfed.sdk.toml_text import toml_text
+from ledgerfed.store.site_record import acting, entries, note
+from ledgerfed.store.study_folders import consortium_home
+from ledgerfed_api import site_schemas as schemas
+from ledgerfed_api.access import STUDY_PREFIX, person_of
+from ledgerfed_api.below_path import top_of
+from ledgerfed_api.problems import ForbiddenError
+
+_SIGNING: Final = threading.Lock()
+_SILENT: Final = ("progress", "analysis", "codebook", "disclosure")
+
+
+class SiteDesk:
+    """The site as the person of one request reaches it."""
+
+    def __init__(self, request: Request) -> None:
+        self._request, self._notes = request, list[str]()
+        self.home: Path = consortium_home(request.app.state.desk.settings.workspace)
+        self.site = Consortium(self.home, on_event=lambda event: self._hear(event.name, event.detail))
+        self.drafts = Drafts(self.home)
+
+    def data(self, name: str) -> SiteData:
+        """Return a data set; NotFoundError: there is none of this name."""
+        known = self.site.datasets
+        if name not in known:
+            raise NotFoundError(f"there is no data set {name!r:.80}; there are {', '.join(known) or 'none'}")
+        return known[name]
+
+    def columns(self, name: str) -> dict[str, dict[str, str]]:
+        """Return a data set's columns. Why it cannot be read may quote a row, so only a custodian is told."""
+        data = self.data(name)
+        try:
+            return data.columns()
+        except LedgerFedError as error:
+            why = error if person_of(self._request).is_member else "a custodian can see why"
+            raise InvalidValueError(f"the data set {name!r} cannot be read: {why}") from error
+
+    def shown(self, draft: SavedDraft) -> schemas.DraftItem:
+        """Return a draft as REST gives it."""
+        page = f"{top_of(self._request.scope)}/drafts/{draft.name}"
+        return schemas.DraftItem(**asdict(draft), digest=draft.digest, page=page)
+
+    def save(self, given: schemas.NewDraft) -> SavedDraft:
+        """Check and keep a draft."""
+        with about_field("plan"):
+            plan = given.plan if isinstance(given.plan, str) else toml_text(given.plan)
+        fields = given.model_dump() | {"plan": plan, "author": self._person, "time": int(time.time())}
+        with _SIGNING:
+            self.drafts.save(draft := SavedDraft(**fields))
+        return draft
+
+    def check_draft(self, name: str, given: schemas.DraftCheck) -> schemas.Checked:
+        """Return what a proposal of the draft would say, or why it would be refused."""
+        draft = self.drafts.named(name)
+        try:
+            with draft.keywords() as keywords:
+                made = self.site.draft(name, draft.data, mapped=self._of(draft, given.mapping), **keywords)
+        except LedgerFedError as error:
+            return schemas.Checked(fits=False, problem=str(error), columns=[], notes=self._notes)
+        return schemas.Checked(fits=True, problem=None, columns=[], notes=[*self._notes, *made.lines()])
+
+    def propose(self, given: schemas.SignedDraft) -> schemas.Outcome:
+        """Sign a draft."""
+
+        def sign() -> None:
+            draft = self.drafts.named(given.draft)
+            if draft.digest != given.digest:
+                raise ConflictError("the draft has changed since you read it; read it again")
+            with draft.keywords() as keywords, acting(ethics=given.ethics, drafted_by=draft.author):
+                mapped = self._of(draft, given.mapping)
+                self.site.propose(draft.name, draft.data, purpose=draft.purpose, mapped=mapped, **keywords)
+            self.drafts.discard(draft.name)
+
+        return self._once(given.draft, "propose", given, sign)
+
+    def check(self, name: str, given: schemas.DataCheck) -> schemas.Checked:
+        """Return whether a data set fits a study, with the counts of its columns."""
+        study, mapped, counts = self._plain(name), _mapped(given.mapping), []
+        with about_field("data"):
+            self.data(given.data)
+        try:
+            counts = [schemas.ColumnCounts(**asdict(one)) for one in study.counts(given.data, mapped)]
+            view = study.show(given.data, mapped=mapped, **_columns(given))
+        except LedgerFedError as error:
+            return schemas.Checked(fits=False, problem=str(error), columns=counts, notes=self._notes)
+        problem, said = (None, ()) if view.table is None else (view.table.problem, view.table.notes)
+        notes = [*said, *(view.site.brief_lines() if view.site else ()), *self._notes]
+        notes += [f"your approval shows all members this rule from your cases: {one}" for one in view.rules]
+        return schemas.Checked(
+            fits=not problem, problem=problem, columns=counts, notes=[*dict.fromkeys(notes)]
+        )
+
+    def approve(self, name: str, given: schemas.Approval) -> schemas.Outcome:
+        """Sign an approval."""
+        study = self._plain(name)
+        if to_hex(StudyBook(self.home).named(name).proposal.hash()) != given.proposal.lower():
+            raise ConflictError(
+                f"{name!r} is another proposal than the one that you have read; read it again"
+            )
+        with about_field("data"):
+            if given.data:
+                self.data(given.data)
+            elif study.status.own is None or study.status.own.time is None:
+                raise InvalidValueError("a first approval names its data set; choose one")
+        terms: dict[str, Any] = {"least": given.least, "expose": given.expose, **_columns(given)}
+        mapped = _mapped(given.mapping) if given.data else None
+        return self._once(
+            name,
+            "approve",
+            given,
+            lambda: study.approve(given.data, mapped=mapped, ethics=given.ethics, **terms),
+        )
+
+    def act(
+        self, name: str, action: str, given: BaseModel | None, does: Callable[[ConsortiumStudy], object]
+    ) -> schemas.Outcome:
+        """Do something else for a study."""
+        study = self.site.studies[name]
+        return self._once(name, action, given, lambda: does(study))
+
+    @property
+    def _person(self) -> str:
+        return person_of(self._request).in_record
+
+    def _hear(self, kind: str, detail: str) -> None:
+        if kind not in _SILENT:
+            self._notes.append(detail)
+
+    def _plain(self, name: str) -> ConsortiumStudy:
+        study = self.site.studies[name]
+        if (task := study.status.task) not in TASKS:
+            raise ConflictError(
+                f"the task {task!r} runs code; IT approves it, with `ledgerfed study approve`"
+            )
+        return study
+
+    def _of(self, draft: SavedDraft, given: list[schemas.ColumnMapping] | None) -> tuple[MappedColumn, ...]:
+        mapped = _mapped(given)
+        return self.data(draft.data).remembered(draft.wanted(self.home)) if mapped is None else mapped
+
+    def _once(
+        self, name: str, action: str, given: BaseModel | None, does: Callable[[], object]
+    ) -> schemas.Outcome:
+        if self._request.app.state.answer is None:
+            raise ConflictError("this server only reads; the page of the running node signs")
+        said = f"{action} {given.model_dump_json() if given else ''}"
+        digest = hashlib.sha256(said.encode()).hexdigest()
+        with _SIGNING, acting(person=self._person):
+            done = (one.get("request") for one in reversed(entries(self.home)) if _has_signed(one, name))
+            is_repeated = next(done, None) == digest and name in self.site.studies
+            if not is_repeated:
+                try:
+                    with acting(request=digest):
+                        does()
+                except (FieldError, ConflictError, NotFoundError):
+                    raise
+                except (ConfigurationError, InvalidValueError) as error:
+                    raise InvalidValueError(f"Nothing was signed: {error}") from error
+        study = self.site.studies[name].status
+        return schemas.Outcome(
+            study=name,
+            state=study.state,
+            detail=study.detail,
+            repeated=is_repeated,
+            notes=self._notes,
+            page=f"{top_of(self._request.scope)}{STUDY_PREFIX}{quote(name)}",
+        )
+
+    def discard(self, name: str) -> None:
+        """Delete a draft: one's own, or as a custodian any."""
+        with _SIGNING, acting(person=self._person):
+            if self.drafts.named(name).author != self._person and not person_of(self._request).may_sign:
+                raise ForbiddenError("only its author or a custodian discards a draft")
+            note(self.home, "discard the draft", name)
+            self.drafts.discard(name)
+
+
+def _has_signed(entry: dict[str, Any], study: str) -> bool:
+    return entry.get("study") == study and entry.get("action") != "download"
+
+
+def _mapped(given: list[schemas.ColumnMapping] | None) -> tuple[MappedColumn, ...] | None:
+    return None if given is None else tuple(MappedColumn(**one.model_dump()) for one in given)
+
+
+def _columns(given: schemas.DataCheck) -> dict[str, Any]:
+    return {str(role): name for role, name in given.columns.items()}

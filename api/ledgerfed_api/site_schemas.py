@@ -1,0 +1,246 @@
+"""What a site's people send and get: data sets, drafts, answers to studies, and the record.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final, Literal
+
+from pydantic import BaseModel, ConfigDict, Field, JsonValue
+
+from ledgerfed_api.schemas import Schema
+
+Name = Annotated[str, Field(max_length=200)]
+Names = Annotated[list[Name], Field(max_length=1024)]
+Least = Annotated[int | None, Field(ge=2, le=1024, description="The fewest members with which it runs")]
+Ethics = Annotated[str, Field(max_length=200, description="An ethics reference, for the site's record")]
+_HASH = "0" * 64
+
+
+def _like(**example: Any) -> ConfigDict:
+    return ConfigDict(extra="forbid", allow_inf_nan=False, json_schema_extra={"examples": [example]})
+
+
+class ColumnMapping(BaseModel):
+    """The site's own `column` for one of the study's."""
+
+    model_config = _like(table="statistics", name="sex", column="GENDER", codes={"1": "M", "2": "F"})
+    table: Name = Field(description="`statistics`, or for risks `outcomes` or a modality")
+    name: Name
+    column: Name
+    codes: dict[Name, Name] = Field({}, max_length=200, description="How each of its values is read")
+    missing: list[float] = Field([], max_length=50, description="Numbers that stand for a missing value")
+    factor: float = Field(1.0, description="Numbers become factor times themselves, plus offset")
+    offset: float = 0.0
+
+
+Mapped = Annotated[
+    list[ColumnMapping] | None, Field(max_length=1000, description="Default: what the data set remembers")
+]
+
+
+class NewDraft(BaseModel):
+    """A study as a researcher would propose it."""
+
+    model_config = _like(name="aspirin", purpose="Deaths by arm", data="stroke", task="risk")
+    name: Name
+    purpose: str = Field(max_length=2000)
+    data: Name = Field(description="The name of a data set; never a path or a query")
+    task: Literal["statistics", "risk", "forecast"]
+    plan: str | dict[str, JsonValue] = Field("", description="Statistics: the plan as TOML, or as an object")
+    settings: dict[Name, JsonValue] = Field({}, description="The task's, and `target`, `time` and `series`")
+    predecessor: Name | None = Field(None, description="The study whose settings it starts from")
+    invite: Names = Field([], description="Default: all members")
+    least: Least = None
+    days: float = Field(14.0, gt=0, le=366, description="How long it waits for answers")
+
+
+class SignedDraft(BaseModel):
+    """A custodian's consent to a draft, which proposes and approves it."""
+
+    model_config = _like(draft="aspirin", digest=_HASH, ethics="EC 2026-114")
+    draft: Name
+    digest: Name = Field(description="That of the draft as it was read; a changed draft is refused")
+    mapping: Mapped = None
+    ethics: Ethics = ""
+
+
+class DraftCheck(BaseModel):
+    """How a draft's data set is mapped for a check."""
+
+    model_config = _like(mapping=[])
+    mapping: Mapped = None
+
+
+class DataCheck(BaseModel):
+    """A data set, as it would be brought to a study."""
+
+    model_config = _like(data="stroke")
+    data: Name = Field(description="The name of a data set; never a path or a query")
+    mapping: Mapped = None
+    columns: dict[Literal["target", "time", "series"], Name] = Field({}, description="Default: detected")
+
+
+class Approval(DataCheck):
+    """A custodian's approval. Without `data`, it changes `least` or `expose` of one that stands."""
+
+    model_config = _like(proposal=f"0x{_HASH}", data="stroke", ethics="EC 2026-114")
+    proposal: Name = Field(description="The hash of the proposal that was read")
+    data: Name = ""
+    least: Least = None
+    expose: Names = Field([], description="Members whose figures a difference from an earlier study may show")
+    ethics: Ethics = ""
+
+
+class Refusal(BaseModel):
+    """Why a site declines or leaves a study; all members can read that."""
+
+    model_config = _like(reason="No consent for this purpose")
+    reason: str = Field("", max_length=2000)
+    expose: bool = Field(default=False, description="A difference from an earlier study may show this site")
+
+
+class Members(BaseModel):
+    """Members by name."""
+
+    model_config = _like(members=["west"])
+    members: Names = Field(min_length=1)
+
+
+class Closure(BaseModel):
+    """Why a site votes to close a study."""
+
+    model_config = _like(reason="It has its result")
+    reason: str = Field("", max_length=2000)
+
+
+class DataSetItem(Schema):
+    """A data set that the site's IT has declared."""
+
+    name: str = Field(examples=["stroke"])
+    kind: str = Field(examples=["database"])
+    description: str = Field(examples=["The stroke registry"])
+
+
+class DataSets(Schema):
+    """All of a site's data sets."""
+
+    items: list[DataSetItem]
+
+
+class DataSetColumns(DataSetItem):
+    """A data set's columns; none of its values."""
+
+    tables: dict[str, dict[str, str]] = Field(
+        description="Each column's kind, by table", examples=[{"outcomes": {"age": "number"}}]
+    )
+
+
+class DraftItem(Schema):
+    """A draft that waits for a custodian; `plan` is TOML, and `time` a Unix time."""
+
+    name: str
+    purpose: str
+    data: str
+    task: str
+    plan: str
+    settings: dict[str, Any]
+    predecessor: str | None
+    invite: list[str]
+    least: int | None
+    days: float
+    author: str
+    time: int
+    digest: str
+    page: str
+
+
+class DraftList(Schema):
+    """All drafts of a site, oldest first."""
+
+    items: list[DraftItem]
+
+
+class ColumnCounts(Schema):
+    """Of a column's rows, so many are missing, and so many outside its range or levels."""
+
+    table: str
+    name: str
+    rows: int
+    missing: int
+    outside: int
+    problem: str | None
+
+
+class Checked(Schema):
+    """Whether a signature would be taken. Nothing was signed."""
+
+    fits: bool
+    problem: str | None
+    columns: list[ColumnCounts]
+    notes: list[str]
+
+
+class Outcome(Schema):
+    """How a study stands after a request; `repeated`: the same request was carried out before."""
+
+    study: str
+    state: str
+    detail: str
+    repeated: bool
+    notes: list[str]
+    page: str
+
+
+class RecordEntry(Schema):
+    """Who did what at a Unix `time`. `rows` is the SHA-256 of the data, `answer` the signed answer's hash."""
+
+    time: int
+    person: str
+    action: str
+    study: str
+    ethics: str = ""
+    data: str = ""
+    mapping: str = ""
+    rows: str = ""
+    proposal: str = ""
+    answer: str = ""
+    what: str = ""
+
+
+class SiteRecord(Schema):
+    """Entries of the site's record, newest first; `earlier` is the `before` that gives further ones."""
+
+    items: list[RecordEntry]
+    earlier: int | None
+
+
+_DATA_SET: Final = {"name": "stroke", "kind": "database", "description": "The stroke registry"}
+_DRAFT: Final = {
+    **{"name": "relapse", "purpose": "Who relapses", "data": "stroke", "task": "risk", "plan": ""},
+    **{"settings": {}, "predecessor": None, "invite": [], "least": None, "days": 14.0},
+    **{"author": "research-office", "time": 1_798_000_000, "digest": _HASH, "page": "/drafts/relapse"},
+}
+_COUNTS: Final = {
+    "table": "statistics",
+    "name": "age",
+    "rows": 712,
+    "missing": 3,
+    "outside": 0,
+    "problem": None,
+}
+_ENTRY: Final = RecordEntry(time=1_798_000_000, person="data-office", action="decline", study="relapse")
+EXAMPLES: Final[dict[str, dict[str, Any]]] = {
+    "DataSets": {"items": [_DATA_SET]},
+    "DataSetColumns": _DATA_SET | {"tables": {"outcomes": {"age": "number", "sex": "text"}}},
+    "DraftItem": _DRAFT,
+    "DraftList": {"items": [_DRAFT]},
+    "Checked": {"fits": True, "problem": None, "columns": [_COUNTS], "notes": []},
+    "Outcome": {
+        **{"study": "relapse", "state": "proposed", "detail": "2 of 4 have approved"},
+        **{"repeated": False, "notes": [], "page": "/studies/relapse"},
+    },
+    "SiteRecord": {"items": [_ENTRY.model_dump()], "earlier": None},
+}
+"""Made-up answers for the OpenAPI document, by schema."""
