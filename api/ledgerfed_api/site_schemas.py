@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
-from ledgerfed_api.schemas import Schema
+from ledgerfed_api.schemas import Paged, Schema
 
 Name = Annotated[str, Field(max_length=200)]
 Names = Annotated[list[Name], Field(max_length=1024)]
@@ -123,8 +123,8 @@ class DataSetItem(Schema):
     description: str = Field(examples=["The stroke registry"])
 
 
-class DataSets(Schema):
-    """All of a site's data sets."""
+class DataSets(Paged):
+    """A site's data sets, by name."""
 
     items: list[DataSetItem]
 
@@ -156,8 +156,8 @@ class DraftItem(Schema):
     page: str
 
 
-class DraftList(Schema):
-    """All drafts of a site, oldest first."""
+class DraftList(Paged):
+    """The drafts of a site, oldest first."""
 
     items: list[DraftItem]
 
@@ -209,13 +209,13 @@ class RecordEntry(Schema):
     what: str = ""
 
 
-class SiteRecord(Schema):
-    """Entries of the site's record, newest first; `earlier` is the `before` that gives further ones."""
+class SiteRecord(Paged):
+    """Entries of the site's record, newest first."""
 
     items: list[RecordEntry]
-    earlier: int | None
 
 
+_LAST_PAGE: Final = {"next_cursor": None, "next": None}
 _DATA_SET: Final = {"name": "stroke", "kind": "database", "description": "The stroke registry"}
 _DRAFT: Final = {
     **{"name": "relapse", "purpose": "Who relapses", "data": "stroke", "task": "risk", "plan": ""},
@@ -232,15 +232,15 @@ _COUNTS: Final = {
 }
 _ENTRY: Final = RecordEntry(time=1_798_000_000, person="data-office", action="decline", study="relapse")
 EXAMPLES: Final[dict[str, dict[str, Any]]] = {
-    "DataSets": {"items": [_DATA_SET]},
+    "DataSets": {"items": [_DATA_SET], **_LAST_PAGE},
     "DataSetColumns": _DATA_SET | {"tables": {"outcomes": {"age": "number", "sex": "text"}}},
     "DraftItem": _DRAFT,
-    "DraftList": {"items": [_DRAFT]},
+    "DraftList": {"items": [_DRAFT], **_LAST_PAGE},
     "Checked": {"fits": True, "problem": None, "columns": [_COUNTS], "notes": []},
     "Outcome": {
         **{"study": "relapse", "state": "proposed", "detail": "2 of 4 have approved"},
         **{"repeated": False, "notes": [], "page": "/studies/relapse"},
     },
-    "SiteRecord": {"items": [_ENTRY.model_dump()], "earlier": None},
+    "SiteRecord": {"items": [_ENTRY.model_dump()], **_LAST_PAGE},
 }
 """Made-up answers for the OpenAPI document, by schema."""

@@ -23,7 +23,7 @@ def test_every_list_has_the_common_paging(document: dict) -> None:
     lists = set()
     for path, operations in document["paths"].items():
         get = operations.get("get", {"responses": {"200": {}}, "operationId": ""})
-        name, content = get["operationId"], get["responses"]["200"].get("content", {})
+        name, content = get["operationId"], get["responses"].get("200", {}).get("content", {})
         if "application/json" not in content:  # a page, a file or a stream
             continue
         answer = content["application/json"]["schema"]

@@ -178,7 +178,7 @@ def test_of_many_who_open_a_link_at_once_one_is_signed_in(tmp_path):
         ("link", "with --url"),
         ("link --url node.example", "'node.example' is no address"),
         ("link --url https://node.example/below", "without a path"),
-        ("reader office --role admin", "no role 'admin'; give --role reader or custodian"),
+        ("reader office --role admin", "no role 'admin'; give --role reader or researcher or custodian"),
     ],
 )
 def test_bad_input_gets_one_line(home, words, said):

@@ -20,7 +20,7 @@ from ledgerfed.membership.studies.waiting import SHOW, WAYS_OUT
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.studies import mail
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.store.site_record import entries
+from ledgerfed.store.site_record import entries, note
 from ledgerfed.store.site_setup import read_setup
 
 ORIGIN = "https://node.example"
@@ -188,6 +188,19 @@ def test_a_draft_is_signed_as_it_was_read(app, home):
 def test_a_refused_draft_names_its_field(app, changes, field):
     answer = person(app, Role.RESEARCHER).post("/v1/drafts", json=DRAFT | changes)
     assert (answer.status_code, answer.json()["errors"][0]["pointer"]) == (422, f"body/{field}")
+
+
+def test_the_record_comes_a_page_at_a_time_with_the_newest_first(app, home):
+    for number in range(3):
+        note(home, "decline", f"study-{number}")
+    custodian = person(app, Role.CUSTODIAN)
+    first = custodian.get("/v1/record?limit=2").json()
+    note(home, "decline", "later")
+    second = custodian.get("/v1/record", params={"limit": 2, "cursor": first["next_cursor"]}).json()
+    assert [one["study"] for one in first["items"] + second["items"]] == ["study-2", "study-1", "study-0"]
+    assert second["next"] is None
+    earlier = re.search(r'href="(\?cursor=[^"]+)"', custodian.get("/record?limit=3").text)[1]
+    assert re.findall(r"study-\d", custodian.get(f"/record{earlier}").text) == ["study-0"]
 
 
 def test_a_researcher_gets_columns_and_no_value(app):

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any
 
-from fastapi import APIRouter, Depends, Path, Query, Request
+from fastapi import APIRouter, Depends, Path, Request
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.store.site_record import entries
@@ -20,17 +20,17 @@ from ledgerfed.store.study_folders import is_study
 from ledgerfed_api import site_schemas as schemas
 from ledgerfed_api.access import person_of, require_own_page
 from ledgerfed_api.guarded_route import GuardedRoute
+from ledgerfed_api.paging import PageAsked, WholeAsked, cut_list
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import ForbiddenError
 from ledgerfed_api.rate_limit import MOST_BYTES
 from ledgerfed_api.readers import Role
+from ledgerfed_api.routes.parameters import DeskOf
 
 if TYPE_CHECKING:
     from ledgerfed_api.site_desk import SiteDesk
 else:
     SiteDesk = Any  # the SDK is loaded by the first such request
-
-MOST_ENTRIES: Final = 200
 
 
 def require_role(request: Request, role: Role) -> None:
@@ -67,9 +67,10 @@ of_researchers, of_custodians = _router(Role.RESEARCHER), _router(Role.CUSTODIAN
 
 
 @of_researchers.get("/datasets", summary="The site's data sets")
-def list_datasets(site: Site) -> schemas.DataSets:
+def list_datasets(site: Site, desk: DeskOf, asked: WholeAsked) -> schemas.DataSets:
     """For researchers: the names by which requests mean them."""
-    return schemas.DataSets(items=[schemas.DataSetItem(**_about(site, name)) for name in site.site.datasets])
+    page = cut_list(None, desk.cursors, asked, data_sets(site), lambda one: (one.name,))
+    return schemas.DataSets(items=[*page.items], next_cursor=page.next_cursor, next=page.next)
 
 
 @of_researchers.get("/datasets/{name}", summary="A data set's columns")
@@ -79,9 +80,11 @@ def get_dataset(site: Site, name: Name) -> schemas.DataSetColumns:
 
 
 @of_researchers.get("/drafts", summary="The drafts that wait for a custodian")
-def list_drafts(site: Site) -> schemas.DraftList:
+def list_drafts(site: Site, desk: DeskOf, asked: WholeAsked) -> schemas.DraftList:
     """For researchers. Other sites know nothing of a draft."""
-    return schemas.DraftList(items=[*map(site.shown, site.drafts.all())])
+    page = cut_list(None, desk.cursors, asked, site.drafts.all(), lambda one: (one.time, one.name))
+    items = [*map(site.shown, page.items)]
+    return schemas.DraftList(items=items, next_cursor=page.next_cursor, next=page.next)
 
 
 @of_researchers.post("/drafts", summary="Draft a study")
@@ -100,7 +103,7 @@ def get_draft(site: Site, name: Name) -> schemas.DraftItem:
 def discard_draft(site: Site, name: Name) -> schemas.DraftList:
     """For its author, or a custodian. The answer has the drafts that are left."""
     site.discard(name)
-    return list_drafts(site)
+    return schemas.DraftList(items=[*map(site.shown, site.drafts.all())], next_cursor=None, next=None)
 
 
 @of_custodians.post("/drafts/{name}/check", summary="Check a draft against its data set")
@@ -160,19 +163,19 @@ def close_study(site: Site, name: Name, closure: schemas.Closure) -> schemas.Out
 
 
 @of_custodians.get("/record", summary="Who signed or downloaded what")
-def get_record(
-    site: Site,
-    before: Annotated[
-        int | None, Query(ge=0, description="The `earlier` of an answer", examples=[200])
-    ] = None,
-) -> schemas.SiteRecord:
-    """For custodians: the newest 200 entries of the site's record."""
-    known = entries(site.home)[:before]
+def get_record(site: Site, desk: DeskOf, asked: PageAsked) -> schemas.SiteRecord:
+    """For custodians: the site's record, newest first."""
+    page = cut_list(None, desk.cursors, asked, [*enumerate(entries(site.home))][::-1], lambda one: (-one[0],))
     items = [
         schemas.RecordEntry(**{key: one[key] for key in schemas.RecordEntry.model_fields if key in one})
-        for one in reversed(known[-MOST_ENTRIES:])
+        for _, one in page.items
     ]
-    return schemas.SiteRecord(items=items, earlier=(len(known) - len(items)) or None)
+    return schemas.SiteRecord(items=items, next_cursor=page.next_cursor, next=page.next)
+
+
+def data_sets(site: SiteDesk) -> list[schemas.DataSetItem]:
+    """Return the site's data sets, by name."""
+    return [schemas.DataSetItem(**_about(site, name)) for name in sorted(site.site.datasets)]
 
 
 def _about(site: SiteDesk, name: str) -> dict[str, Any]:

@@ -12,8 +12,10 @@ from fastapi.responses import HTMLResponse, Response
 
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import PageRoute, rendered
+from ledgerfed_api.paging import PageAsked
 from ledgerfed_api.readers import Role
-from ledgerfed_api.routes.site import Name, get_record, list_datasets, require_role, site_desk
+from ledgerfed_api.routes.parameters import DeskOf
+from ledgerfed_api.routes.site import Name, data_sets, get_record, require_role, site_desk
 
 router = APIRouter(route_class=PageRoute, tags=["dashboard"], default_response_class=HTMLResponse)
 Chosen = Annotated[str, Query(max_length=200, description="A name that the page offers", examples=["stroke"])]
@@ -30,7 +32,7 @@ def show_data(request: Request, data: Chosen = "") -> Response:
     require_role(request, Role.RESEARCHER)
     site = site_desk(request)
     context = {
-        "sets": list_datasets(site).items,
+        "sets": data_sets(site),
         "chosen": data,
         "tables": site.columns(data) if data else {},
     }
@@ -55,7 +57,7 @@ def show_new_draft(
     earlier = {one.name: one.task for one in known if one.task in TASKS and not one.is_root}
     kind = earlier.get(predecessor) or task
     context = {
-        "sets": list_datasets(site).items,
+        "sets": data_sets(site),
         "chosen": data,
         "task": kind,
         "tasks": _FORMS,
@@ -83,13 +85,16 @@ def show_draft(request: Request, name: Name) -> Response:
 @router.get("/record", summary="Page: the site's record")
 def show_record(
     request: Request,
-    before: Annotated[int | None, Query(ge=0, description="For earlier entries", examples=[200])] = None,
+    desk: DeskOf,
+    asked: PageAsked,
 ) -> Response:
     """For custodians: who signed or downloaded what, when, and under which ethics reference."""
     from ledgerfed.node.runtime.studies.overview import clock
 
     require_role(request, Role.CUSTODIAN)
-    return _page(request, "record.html", {"record": get_record(site_desk(request), before), "when": clock})
+    return _page(
+        request, "record.html", {"record": get_record(site_desk(request), desk, asked), "when": clock}
+    )
 
 
 def _page(request: Request, template: str, context: dict[str, Any]) -> Response:
