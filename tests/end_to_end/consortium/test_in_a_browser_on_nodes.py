@@ -26,6 +26,7 @@ from support.harness.processes import finished, started
 from support.harness.waiting import until
 
 from ledgerfed.cli.demo_consortium import OTHER_NAMES, SITES, prepare, running
+from ledgerfed.data.datasets.transit import load_transit
 from ledgerfed.sdk.toml_text import toml_text
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1500)]
@@ -295,3 +296,29 @@ def test_a_risk_study_runs_the_same_way(sites):
         sites.approve(site, "two-years", "visits")
     until(lambda: any("two-years has finished" in one["Subject"] for one in sites.mails), seconds=900)
     assert "bilirubin" in read_results(sites, "two-years")
+
+
+def test_a_forecast_study_runs_the_same_way(sites):
+    browser = sites.browser
+    for site, station in zip(SITES, load_transit(), strict=False):
+        table = sites.folder / site / "entries.csv"
+        pd.DataFrame({"day": station.times, "riders": station.target}).tail(200).to_csv(table, index=False)
+        setup = tomllib.loads((path := sites.folder / site / "node" / "site.toml").read_text())
+        setup["data"]["entries"] = {"path": str(table)}
+        path.write_text(toml_text(setup))
+    sites.at_north_as("custodian-1", "/propose")
+    browser.fill({"data": "entries", "task": "Forecasts of series"})
+    browser.press("Continue")
+    browser.fill({"name": "next-week", "purpose": "Riders in the next week"})
+    browser.press("Further settings")
+    browser.fill({"settings/horizon": "7"})
+    browser.press("Send it")
+    sites.sign("Propose and sign")
+    for site in SITES[1:]:
+        sites.approve(site, "next-week", "entries")
+    forecasts = sites.urls["north"] + "/studies/next-week/v1/forecasts"
+    browser.get(sites.urls["north"] + "/studies/next-week")
+    until(lambda: browser.fetched(forecasts)[0] == 200, seconds=300)
+    assert len(json.loads(browser.fetched(forecasts)[1])["items"]) == 7
+    browser.get(sites.urls["north"] + "/studies/next-week/forecasts")
+    sites.look("forecast")
