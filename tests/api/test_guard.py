@@ -40,6 +40,8 @@ def test_every_route_needs_a_key_except_health_and_descriptions(private) -> None
         "/openapi.json",
         "/problems/1",
         "/sign-in",
+        "/sign-in/provider",
+        "/signed-in",
     }
     assert all(map(is_open, answered))
     assert private.client.post("/v1/risks", json={}).status_code == 401

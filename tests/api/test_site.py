@@ -275,6 +275,16 @@ def test_mail_goes_out_once_and_what_fails_is_a_concern_until_it_is_sent(home, m
     assert "mail-fails" not in [one.kind for one in concerns_in(home)]
 
 
+@pytest.mark.parametrize(("gap", "mails"), [(30, 1), (mail.HELD_SECONDS, 2)])
+def test_an_event_that_returns_at_once_is_not_mailed_again(home, monkeypatch, gap, mails):
+    sent, waiting, held = [], {}, [("The study table1 is held up", "/studies/table1")]
+    monkeypatch.setattr(mail, "_send", lambda _, subject, __: sent.append(subject))
+    for now, news in ((0, held), (5, []), (5 + gap, []), (10 + gap, held)):
+        monkeypatch.setattr(mail, "_news", lambda *_, news=news: news)
+        mail.send_news(home, read_setup(home), waiting, now)
+    assert len(sent) == mails
+
+
 @pytest.mark.parametrize(
     ("text", "words"),
     [

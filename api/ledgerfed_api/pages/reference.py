@@ -34,15 +34,16 @@ def resources(
     groups = {tag["name"]: {**tag, "resources": []} for tag in document["tags"]}
     own = "risk" if of_risk else "networks" if of_network else "results" if of_plan else None
     for path, operations in document["paths"].items():
-        for operation in operations.values():
-            tag, resource = operation["tags"][0], _resource(path, operation, known)
+        for method, operation in operations.items():
+            tag = operation["tags"][0]
             if tag in (
                 "dashboard",
                 "forecasts" if of_risk or of_plug_in or of_plan else None,
                 None if of_sums else "sums",
-                None if of_studies else "studies",
+                *(() if of_studies else ("studies", "site")),
             ):
                 continue
+            resource = _resource(method.upper(), path, operation, known)
             if tag == own:
                 groups[tag]["resources"].append(resource)
             elif tag == "results":
@@ -55,20 +56,22 @@ def resources(
     return [group for group in groups.values() if group["resources"]]
 
 
-def _resource(path: str, operation: Mapping[str, Any], known: Mapping[str, str]) -> dict[str, Any]:
+def _resource(
+    method: str, path: str, operation: Mapping[str, Any], known: Mapping[str, str]
+) -> dict[str, Any]:
     parameters = [p for p in operation.get("parameters", ()) if p["in"] in ("path", "query")]
     values = {p["name"]: known.get(p["name"]) or _example(p) for p in parameters}
     content = operation["responses"]["200"].get("content", {}).get("application/json", {})
-    posts = "requestBody" in operation
     needs_more = (
-        posts
+        method != "GET"
+        or operation["tags"] == ["site"]  # it takes a role
         or path.startswith(("/v1/forecasts", "/v1/studies/"))
         or any(p["in"] == "query" and p["required"] for p in parameters)
     )
     example = json.dumps(content.get("example"), indent=1, ensure_ascii=False)
     return {
         "name": operation["operationId"],
-        "path": f"POST {path}" if posts else path,
+        "path": path if method == "GET" else f"{method} {path}",
         "summary": operation["summary"],
         "description": operation["description"],
         "parameters": [(p["name"], p.get("description", ""), _choices(p["schema"])) for p in parameters],

@@ -37,7 +37,10 @@ DRAFTS: Final = "drafts"
 LOOK_SECONDS, RETRY_SECONDS, SMTP_SECONDS = 5.0, 60.0, 20.0
 NEAR_SECONDS: Final = 2 * 86_400
 HELD_SECONDS: Final = 600
-"""A study that waits so long for a member is held up; less is a restart."""
+"""A study that waits so long for a member is held up; less is a restart.
+
+An event that returns within that time is the same one.
+"""
 _FINISHED: Final = "has finished"
 
 
@@ -54,10 +57,19 @@ def mailing(home: Path) -> Iterator[None]:
 
 
 def send_news(home: Path, setup: SiteSetup, waiting: dict[str, float], now: float) -> bool:
-    """Send what has not been sent, and return whether that worked; `waiting` has since when studies wait."""
+    """Send what has not been sent, and return whether that worked.
+
+    `waiting` has since when each study waits, and since when the event of each sent subject is over.
+    """
     state = read_state(home)
     before, found = dict(state), dict(_news(home, waiting, now))
-    sent = {*state.get("sent", [subject for subject in found if subject.endswith(_FINISHED)])} & found.keys()
+    sent = {*state.get("sent", [subject for subject in found if subject.endswith(_FINISHED)])}
+    for subject in [*sent]:
+        gone_since = waiting.pop(subject, now)
+        if subject not in found and now - gone_since < HELD_SECONDS:
+            waiting[subject] = gone_since
+        elif subject not in found:
+            sent.remove(subject)
     state = {}
     try:
         for subject in sorted(found.keys() - sent):
