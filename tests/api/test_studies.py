@@ -209,11 +209,14 @@ def test_a_damaged_study_fails_alone(site, file):
 
 
 def every_path(site, study):
-    """Return each described route, with values that lead to something in a study."""
+    """Return each described route that is read, with values that lead to something in a study."""
     chain = site.chains[study]
     values = {"federation": site.contract(study), "model_hash": "0x" + chain.now.certified[0].model.hex()}
     values |= {"name": study, "ending": "csv", "code": "store"}
-    paths = [path for path in site.app.openapi()["paths"] if not path.startswith("/static")]
+    described = site.app.openapi()["paths"]  # test_site.py tries the other methods with each role
+    paths = [
+        path for path, methods in described.items() if "get" in methods and not path.startswith("/static")
+    ]
     query = f"?round=1&node=0&q={values['model_hash'][:12]}"
     return [re.sub(r"{(\w+)}", lambda found: values.get(found[1], "1"), path) + query for path in paths]
 
