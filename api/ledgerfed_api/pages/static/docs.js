@@ -15,7 +15,7 @@ for (const operation of Object.values(spec.paths).flatMap(Object.values)) {
 }
 
 // A stream never ends, and Swagger UI shows an answer only when it has ended.
-const isStream = (path, method) => "text/event-stream" in (spec.paths[path]?.[method]?.responses[200].content ?? {});
+const isStream = (path, method) => "text/event-stream" in (spec.paths[path]?.[method]?.responses[200]?.content ?? {});
 const withoutStreams = () => ({
   statePlugins: { spec: { wrapSelectors: { allowTryItOutFor: () => (_, path, method) => !isStream(path, method) } } },
 });
