@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from importlib.metadata import version
 
 from fastapi import FastAPI
 from fastapi.routing import APIRoute
@@ -15,6 +14,7 @@ from starlette.types import Lifespan
 from ledgerfed.store import open_store
 from ledgerfed.store.site_setup import read_setup
 from ledgerfed.store.study_folders import is_study
+from ledgerfed.version import VERSION
 from ledgerfed_api import problems
 from ledgerfed_api.below_path import BelowPath
 from ledgerfed_api.cursors import open_cursor_key
@@ -111,7 +111,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
     """Return the application without a store, enough to describe itself."""
     app = FastAPI(
         title="ledgerfed",
-        version=version("ledgerfed"),
+        version=VERSION,
         description=DESCRIPTION,
         openapi_tags=TAGS,
         docs_url=None,  # the stock pages load scripts from a CDN

@@ -23,7 +23,6 @@ import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
-from importlib.metadata import version
 from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, ClassVar
@@ -39,6 +38,7 @@ from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import BUNDLE
+from ledgerfed.version import VERSION
 
 _PLAIN, _WITH_SHARDS, _OF_STUDY = 2, 3, 4
 FORMAT = BUNDLE.named(_PLAIN)
@@ -125,7 +125,7 @@ def write_bundle(
     files |= {BLOBS + name.hex(): blob for name, blob in history.blobs.items()}
     if history.answers is not None:
         files[ANSWERS] = _LaterAnswers(history.answers).to_bytes()
-    software = f"ledgerfed {version('ledgerfed')}"
+    software = f"ledgerfed {VERSION}"
     files[MANIFEST] = manifest_bytes(files, history.federation, software, has_shards=bool(history.shards))
     _require_size(path, sum(map(len, files.values())))
     digest = hashlib.sha256()

@@ -491,8 +491,8 @@ def _risk_lines(figures: RiskFigures) -> Iterator[str]:
         yield f"modality {use.encoding.name!r}: encoder {use.encoding.encoder!r}{weights}{lacking}"
     if (said := last.validation) is not None:
         yield (
-            f"self-reported, binned and held out by unit, of the base model of round {last.number} with each "
-            f"member's adjustments: AUROC {said.auroc:.3f}, log loss {said.log_loss:.3f} against "
+            f"as members report it for their personal models before round {last.number}, on their held-out "
+            f"patients or machines: AUROC {said.auroc:.3f}, log loss {said.log_loss:.3f} against "
             f"{said.local_log_loss:.3f} of local models; "
             f"{sum(member.gains for member in said.members)} of {len(said.members)} members report a lower "
             "log loss, without a confidence interval"

@@ -16,6 +16,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.replay.words import Names
 
 _DETAILS: Final = "No audit proves that members' data are true. --details has rounds, results and all limits."
+_SCORES: Final = "Validators score updates on private rows, so the audit proves only who signed a score."
 
 
 def summary_lines(report: AuditReport, name: Names) -> Iterator[str]:
@@ -28,6 +29,8 @@ def summary_lines(report: AuditReport, name: Names) -> Iterator[str]:
         yield headline(report)
         yield from _findings(report, name)
         yield from (f"Not checked: {what}." for what in _unchecked(report, report.config))
+        if report.on_scores and report.config.risk is None:
+            yield _SCORES
         if (personal := report.personal_data) is not None:
             yield personal.in_short
         yield _DETAILS

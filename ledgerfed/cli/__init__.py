@@ -21,6 +21,6 @@ def main() -> None:
 
 def print_version() -> None:
     """Print the answer to `--version`."""
-    from importlib.metadata import version
+    from ledgerfed.version import VERSION
 
-    print(f"ledgerfed {version('ledgerfed')}")  # noqa: T201
+    print(f"ledgerfed {VERSION}")  # noqa: T201

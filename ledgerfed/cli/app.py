@@ -120,12 +120,11 @@ def version(as_json: options.AsJson = False) -> None:
 
     Example: ledgerfed version --json
     """
-    from importlib.metadata import version as version_of
-
     from ledgerfed.protocol.configuration import PROTOCOL
     from ledgerfed.protocol.versions import FORMATS
+    from ledgerfed.version import VERSION
 
-    found = {"ledgerfed": version_of("ledgerfed"), "protocol": PROTOCOL}
+    found = {"ledgerfed": VERSION, "protocol": PROTOCOL}
     stored = {key: kind.version for key, kind in FORMATS.items()}
     lines = [f"{key.replace('_', ' ')} {number}" for key, number in stored.items()]
     emit(

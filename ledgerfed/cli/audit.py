@@ -71,7 +71,7 @@ def audit_verify(
         str | None, typer.Option(help="The keccak-256 of the contract's code that you know; needs proofs.")
     ] = None,
     transcript: Annotated[
-        str | None, typer.Option(help="The transcript that the chain holds now (0x, 32 bytes).")
+        str | None, typer.Option(help="The hash of the history, as the contract has it now (0x, 32 bytes).")
     ] = None,
     block: Annotated[
         str | None,
@@ -507,8 +507,8 @@ def audit_move(
 ) -> None:
     """Move a network's old rounds into a bundle.
 
-    Their shards are deleted once the bundle is written and verified.
-    The node may run meanwhile. A later bundle has only the shards that are new, so keep them all.
+    Their updates are deleted once the bundle is written and verified.
+    The node may run meanwhile. A later bundle has only the updates that are new, so keep them all.
     Without -o, the node records where the --earlier bundles are now, and ends a move that was interrupted.
 
     Example: ledgerfed audit move --dir ledgerfed-node -o /mnt/archive/rounds-1.zip

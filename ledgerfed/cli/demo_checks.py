@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +25,7 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.replay.events import Certified
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.protocol.score import ONE
+from ledgerfed.version import VERSION
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,7 +88,7 @@ def check_altered(
     archive, entry = open_archive(bundle), BLOBS + row.update_hash.hex()
     update = archive.files[entry]
     files = {**archive.files, entry: update[:-1] + bytes([update[-1] ^ 1])}
-    files[MANIFEST] = manifest_bytes(files, archive.federation, f"ledgerfed {version('ledgerfed')}")
+    files[MANIFEST] = manifest_bytes(files, archive.federation, f"ledgerfed {VERSION}")
     write_whole(copy, encode_archive(files))
     report, name = verify_bundle(copy, known), names[row.node]
     return Check(

@@ -79,14 +79,13 @@ def run_cases(
     risk: bool = False,
 ) -> dict[str, Any]:
     """Evaluate the cases, write FILES without writing over `spare`, and return the document of `--json`."""
-    from importlib.metadata import version
-
     from ledgerfed.cli.evaluation.check import output_folder
     from ledgerfed.cli.evaluation.evaluate import plan
     from ledgerfed.cli.evaluation.pieces import compute, forget
     from ledgerfed.cli.evaluation.ratios import beside_all, draw
     from ledgerfed.cli.evaluation.rows import as_csv, methods, rows
     from ledgerfed.tasks.forecast.model.plugins import model_files
+    from ledgerfed.version import VERSION
 
     require_spared(model_files(), [directory / name for name in FILES])
     work = plan(cases, quick=quick, baselines=bool(cases) and _has_baselines(), risk=risk)
@@ -108,7 +107,7 @@ def run_cases(
     lines = {line: {r: asdict(one) for r, one in of.items()} for line, of in beside_all(series).items()}
     return {
         **{"lines": lines, **found, "results": str(results), "picture": next(iter(plots), None)},
-        **{"version": version("ledgerfed"), "methods": methods(series) if series else [], "rows": long},
+        **{"version": VERSION, "methods": methods(series) if series else [], "rows": long},
         **{"plots": plots, "differences": []},  # released keys; only --check finds differences
     }
 

@@ -23,7 +23,7 @@ def invite(
     door: Annotated[
         str | None,
         typer.Option(
-            help="Partner: HOST:PORT of your join endpoint from now on; default: --listen's one port, or + 1."
+            help="Partner: HOST:PORT of your join endpoint from now on; default: follows from --listen."
         ),
     ] = None,
     one_port: Annotated[

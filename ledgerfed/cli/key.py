@@ -40,7 +40,7 @@ _RESULTS = {FORECAST: "forecasts", RISK: "risks", NETWORK: "network"}
 
 @key_app.command("show")
 def show(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
-    """Print the address of your node's key, and its TLS pass.
+    """Print your node's address, and its signed TLS key.
 
     That is how founded.json names a member. In a new directory, a key is made.
 

@@ -40,7 +40,7 @@ def results(
         Path | None, typer.Option(help="An audit bundle instead, which is verified first.", dir_okay=False)
     ] = None,
     genesis: Annotated[
-        str | None, typer.Option(help="With --bundle: the genesis transcript that you know (0x, 32 bytes).")
+        str | None, typer.Option(help="With --bundle: the genesis hash, from another member (0x, 32 bytes).")
     ] = None,
     names: Annotated[
         str | None, typer.Option(help="With --bundle: the members' names, by index, separated by commas.")

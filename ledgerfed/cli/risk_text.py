@@ -121,7 +121,7 @@ def counted_lines(cases: pd.DataFrame) -> list[str]:
 def round_lines(rounds: pd.DataFrame) -> list[str]:
     """Return a member's rounds; of a descent, without the steps in which nothing else has happened."""
     if "steps" not in rounds:
-        return table_lines(rounds.drop(columns="model"))
+        return table_lines(rounds.drop(columns="model").rename(columns={"refused": "rejected"}))
     is_plain = rounds["sum"].eq("step") & rounds["without"].eq(rounds["without"].shift())
     is_shown = ~is_plain | rounds["converged"] | (rounds.index == len(rounds) - 1)
     shown = rounds.loc[is_shown, ["round", "fit", "sum", "steps", "members", "cases", "rejected", "without"]]

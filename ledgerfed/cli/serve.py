@@ -204,7 +204,7 @@ def silent_page(
 
     def announce() -> None:
         address = setup.link("/") if setup else f"http://127.0.0.1:{listener.getsockname()[1]}"
-        tell("page", f"this member's page: {address}", url=address)
+        tell("page", f"this member's dashboard: {address}", url=address)
         if browser:
             webbrowser.open(address)
 

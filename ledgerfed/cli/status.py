@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
-    """Show your node's state, and every single point of failure.
+    """Show your node's state, members' versions, and what could fail.
 
     It reads only the node's directory, so it also works while the node or the chain is away. In a consortium
     it lists the studies, and what waits for this site.
@@ -31,6 +31,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     from ledgerfed.membership.network_sizes import member_sizes
     from ledgerfed.membership.secure_settings import mode_of
     from ledgerfed.node.runtime.health.status import read_status
+    from ledgerfed.node.runtime.studies.member_versions import member_versions
     from ledgerfed.store.study_folders import is_study
 
     found = read_status(directory)
@@ -48,6 +49,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
         "chain": asdict(node.chain) if node and node.chain else None,
         "standing": asdict(node.standing) if node and node.standing else None,
         "not_heard": sorted(node.away) if node and runs else None,
+        "versions": member_versions(found.file, node),
         "held_back": (node and node.note.get("held_back")) or None,
         "concerns": [asdict(concern) for concern in found.concerns],
         "single_points_of_failure": [
@@ -121,8 +123,15 @@ def _of_consortium(found: Status) -> Iterator[str]:
         silent = node.away.intersection(file.places.values()) if node.runs else ()
         unheard = f" Not heard: {listed(silent, namer(file.names))}." if silent else ""
         yield f"The node {'runs' if node.runs else 'stopped'}{block}.{unheard}"
+        yield _versions(found)
     yield from _studies(found)
     yield from _sections(found)
+
+
+def _versions(found: Status) -> str:
+    from ledgerfed.node.runtime.studies.member_versions import member_versions, versions_in_words
+
+    return versions_in_words(member_versions(found.file, found.node))
 
 
 def _studies(found: Status) -> Iterator[str]:
@@ -167,6 +176,7 @@ def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = Fa
             f"{standing.quorum} of {len(standing.committee)} signatures."
             + (f" Not heard: {listed(silent, namer(file.names))}." if silent else "")
         )
+        yield _versions(found)
     elif node.runs:
         yield "The node runs, and has not read the chain yet."
     yield from of_fit

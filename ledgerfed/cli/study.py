@@ -156,7 +156,7 @@ def study_approve(
 ) -> None:
     """Take part in a study, or correct your files.
 
-    It prints the five lines of `show`, and asks. The options for your files are those of `ledgerfed join`.
+    It prints what would leave this site, and asks. The options for your files are those of `ledgerfed join`.
     Repeat it, also after the start, to name another place of a file, or to go on with fewer members; what you
     do not name stays.
 

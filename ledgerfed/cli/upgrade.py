@@ -41,7 +41,7 @@ def upgrade(
 ) -> None:
     """Move a federation to this release's smart contract.
 
-    Members, model and reputations come along, linked to the old transcript. Stop the nodes first. The owner
+    Members, model and reputations come along, linked to the old history. Stop the nodes first. The owner
     runs this and hands the new federation file to the others, who run it with --federation FILE.
 
     It installs no software. To change which member runs the embedded chain, use `ledgerfed chain move`.

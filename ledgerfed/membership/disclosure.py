@@ -96,7 +96,7 @@ def _of_series(config: FederationConfig) -> Iterator[str]:
         yield f"the updates are hidden, at a price: {PRICE_OF_HIDING}"
     if config.min_series == 1:
         where = "from its successive updates" if config.privacy is None else "in part even from a small sum"
-        yield f"a site with one series has no cover: its newest values can be read {where}"
+        yield f"if a site has only one series, its newest values can be read {where}"
 
 
 def _of_cases(config: FederationConfig) -> Iterator[str]:

@@ -150,7 +150,7 @@ def promises(config: FederationConfig) -> Iterator[str]:
         learned = f", with how many cases, and {summed}, each from {cases}"
     else:
         learned = f", and {summed}"
-    yield f"{SECURE_SUM}: no update is published. Others learn who took part{learned}"
+    yield f"secure aggregation: no update is published. Others learn who took part{learned}"
     yield _about_holders(config)
     if config.has_descent:
         yield (

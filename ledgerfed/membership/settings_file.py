@@ -61,7 +61,7 @@ anchor_every = {anchor_every}  # after so many rounds one payment on another cha
 anchor_chain = {anchor_chain}  # that chain, such as "https://rpc.example"
 fork_depth = {fork_depth}  # how many of its newest blocks the chain may replace; 3 will do if it never does
 {window}\
-leaves_on_chain = {leaves_on_chain}  # true: all fingerprints of a round go on chain, not only their root
+leaves_on_chain = {leaves_on_chain}  # true: each update's commitment goes on chain, not only their root
 closed = {closed}  # true: nobody joins or leaves after the founding, and no rule ever changes
 
 [own]  # what concerns this member alone

@@ -68,8 +68,8 @@ _FILE: Final = Option(
 _DIRECTORY: Final = Option(
     "Your node's directory.", default=DEFAULT_NODE, flag="--dir", written=Path, settings={"file_okay": False}
 )
-BIND_HELP: Final = "HOST:PORT at which the one port listens, if others dial another: behind a port forward."
-CERTIFICATE_HELP: Final = "The one port's certificate (PEM), with its key; default: a self-signed one."
+BIND_HELP: Final = "HOST:PORT at which this node listens, if others dial another: behind a port forward."
+CERTIFICATE_HELP: Final = "The port's certificate (PEM), with its key; default: a self-signed one."
 CERTIFICATE_KEY_HELP: Final = "The key of that certificate, if it is in a file of its own."
 
 
@@ -193,7 +193,7 @@ class RunKeywords(TypedDict, total=False):
     full_windows: Annotated[
         bool | None,
         Option(
-            "Never waive the rest of a force or challenge window on the embedded chain; remembered.",
+            "Always wait the whole time for objections on the embedded chain; remembered.",
             flag="--full-windows/--no-full-windows",
         ),
     ]
@@ -204,9 +204,7 @@ class PortKeywords(TypedDict, total=False):
 
     outer_ca: Annotated[
         Place | None,
-        _remembered_file(
-            "Trust this certificate authority, such as a proxy's, for the outer TLS of one ports."
-        ),
+        _remembered_file("Trust this certificate authority when you dial members, such as your proxy's."),
     ]
     bind: Annotated[str | None, Option(f"Partner: {BIND_HELP}")]
     certificate: Annotated[Place | None, _remembered_file(CERTIFICATE_HELP.replace("The", "Partner: the"))]
@@ -378,7 +376,7 @@ class UpKeywords(RunKeywords, ClientKeywords, PortKeywords, total=False):
     following: Annotated[
         Sequence[Place],
         Option(
-            "The federation file of an epoch to come; once each.",
+            "The federation file after a coming change of members or rules; repeatable.",
             default=(),
             flag="--next",
             written=list[Path] | None,

@@ -26,7 +26,7 @@ from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.site_view import site_view
 from ledgerfed.node.runtime.studies.wording import settings_in_words
 from ledgerfed.node.runtime.task import task_for, task_named
-from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.sdk.datasets import MappedColumn, SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
@@ -248,7 +248,7 @@ def _described(asked: Asked, settings: Settings, least: int, notes: Notes) -> Dr
         asked.given["predecessor"],
     )
     if settings.privacy is not None:
-        mode = f"updates are hidden ({SECURE_SUM}): members learn only sums. --privacy {OPEN} changes that"
+        mode = f"secure aggregation hides the updates: members learn only sums. --privacy {OPEN} changes that"
     elif task.usual_privacy(hidden=True) == OPEN:
         mode = (
             f"updates are {OPEN}, as this task has no secure aggregation: the study's members read each one"

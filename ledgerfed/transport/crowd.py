@@ -1,9 +1,9 @@
-"""How a node behaves among many members, and how it tells a node of an earlier release.
+"""How a node behaves among many members, and how it tells which version another node runs.
 
 Rules:
 - from CROWD members on, nodes say to all only what all need, and their timers grow with the `crowd_factor`;
-- a session ends with a tag of its random part. Earlier releases take it for random, and theirs have no tag.
-  So every message and introduction says whether its sender understands light members and a resting chain.
+- a session ends with the program's version and a tag. Releases before 0.2.0 take both for random, and theirs
+  have no tag. So every introduction says whether its sender understands light members and a resting chain.
 
 Internal: it may change in any release.
 """
@@ -16,10 +16,12 @@ from contextlib import contextmanager
 from typing import Final
 
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.version import EARLIER, VERSION, numbers_of
 
 CROWD: Final = 16
 _USUAL_MEMBERS: Final = 12
-_RANDOM_BYTES: Final = 24
+_RANDOM_BYTES: Final = 21
+_TAGGED_BYTES: Final = _RANDOM_BYTES + 3
 MOST_SLACK: Final = 6.0
 _memberships: Final[list[int]] = []
 
@@ -51,13 +53,15 @@ def burst_seconds(members: int) -> float:
 
 def new_session() -> bytes:
     """Return the 32 bytes that name one run of a node."""
-    return _tagged(os.urandom(_RANDOM_BYTES))
+    return _tagged(os.urandom(_RANDOM_BYTES) + bytes(numbers_of(VERSION)))
 
 
-def is_of_earlier_release(session: bytes) -> bool:
-    """Return whether a session lacks the tag."""
-    return session != _tagged(session[:_RANDOM_BYTES])
+def version_of(session: bytes) -> str:
+    """Return the version of the program that made a session."""
+    if session != _tagged(session[:_TAGGED_BYTES]):
+        return EARLIER
+    return ".".join(map(str, session[_RANDOM_BYTES:_TAGGED_BYTES]))
 
 
-def _tagged(random: bytes) -> bytes:
-    return random + keccak(b"ledgerfed light members " + random)[: 32 - _RANDOM_BYTES]
+def _tagged(start: bytes) -> bytes:
+    return start + keccak(b"ledgerfed light members " + start)[: 32 - _TAGGED_BYTES]

@@ -18,7 +18,7 @@ import logging
 import threading
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from math import inf
 from typing import Any, Final
@@ -91,7 +91,8 @@ class PeerStatus:
     """The connection to a member, as this node sees it.
 
     `is_linked`: they have a direct link; `delay` is the seconds from a question to its answer, `silent` the
-    seconds since the last message; `messages` and `bytes` count what was received.
+    seconds since the last message; `messages` and `bytes` count what was received. `version` is that of its
+    ledgerfed, once it has been heard.
     """
 
     index: int
@@ -102,6 +103,7 @@ class PeerStatus:
     silent: float | None
     messages: int
     bytes: int
+    version: str | None = None
 
 
 class PeerTracker:
@@ -278,14 +280,17 @@ class PeerTracker:
         for name, seconds in () if is_alone else missed:
             _log.warning("%s has been silent for %.0f s; see `ledgerfed peers`", name, seconds)
 
-    def sights(self, linked: frozenset[str]) -> tuple[PeerStatus, ...]:
-        """Return the status of the other members, by registry index; `linked` are direct neighbours."""
+    def sights(
+        self, linked: frozenset[str], versions: Mapping[bytes, str] | None = None
+    ) -> tuple[PeerStatus, ...]:
+        """Return the other members' status; `linked` are direct neighbours, and `versions` are by address."""
         found = []
         for index, peer in enumerate(self.peers):
             known = self._known[peer.address]
             silent = None if known.last == -inf else time.monotonic() - known.last
             seen = (known.identity in linked, known.delay, silent, known.messages, known.bytes)
-            found.append(PeerStatus(index, peer.name or f"member {index}", peer.url, *seen))
+            version = versions.get(peer.address) if versions else None
+            found.append(PeerStatus(index, peer.name or f"member {index}", peer.url, *seen, version))
         return tuple(sight for sight in found if sight.index != self._index)
 
     def _of(self, index: int) -> _Known:

@@ -38,7 +38,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.released import keep_released
-from ledgerfed.transport.crowd import CROWD, crowd_factor, is_of_earlier_release
+from ledgerfed.transport.crowd import CROWD, crowd_factor, version_of
 from ledgerfed.transport.envelope import (
     EVERYONE,
     Counter,
@@ -58,6 +58,7 @@ from ledgerfed.transport.tunnel.address import is_one_port, place_of
 from ledgerfed.transport.tunnel.services import open_pins
 from ledgerfed.transport.tunnelled_links import tunnels_of
 from ledgerfed.transport.wire import Plan, Wire
+from ledgerfed.version import EARLIER
 
 if TYPE_CHECKING:
     from ledgerfed.transport.pass_finder import PassFinder
@@ -109,7 +110,7 @@ class ZenohTransport(NodeTransport):
         self._passes: PassFinder | None = None
         self._began, self._counter = time.monotonic(), Counter()
         self._peers = PeerTracker(federation, index, peers)
-        self._released: set[bytes] = set()
+        self._versions: dict[bytes, str] = {}
         self._closed, self._news, self._met = threading.Event(), threading.Event(), threading.Event()
         self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
         self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
@@ -151,7 +152,7 @@ class ZenohTransport(NodeTransport):
     @property
     def has_released_member(self) -> bool:
         """Whether a member was last heard with a node of an earlier release."""
-        return bool(self._released) and any(peer.address in self._released for peer in self._peers.peers)
+        return any(self._versions.get(peer.address) == EARLIER for peer in self._peers.peers)
 
     @property
     def crowd_factor(self) -> float:
@@ -185,7 +186,7 @@ class ZenohTransport(NodeTransport):
 
     def sights(self) -> tuple[PeerStatus, ...]:
         """Return the status of the other members, by registry index."""
-        return self._peers.sights(self._wire.neighbours())
+        return self._peers.sights(self._wire.neighbours(), self._versions)
 
     def link_failures(self) -> dict[str, str]:
         """Return why links through one ports have failed for a while, by the HOST:PORT that is dialled."""
@@ -305,7 +306,7 @@ class ZenohTransport(NodeTransport):
             envelope, data = self._peers.open(heard.attachment, heard.payload)
             key = (before if envelope.sender < len(before) else self._peers.peers)[envelope.sender].address
             if envelope.kind is Kind.HELLO:
-                self._note_release(key, envelope.session)
+                self._versions[key] = version_of(envelope.session)
             if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data, key)):
                 self._greet(envelope.sender)
 
@@ -381,7 +382,7 @@ class ZenohTransport(NodeTransport):
                 index, answer = self._authentic(reply, digest, "hello")
                 said, now = Introduction.from_bytes(answer), time.monotonic()
                 if index != self._index:
-                    self._note_release(self._peers.peers[index].address, said.session)
+                    self._versions[self._peers.peers[index].address] = version_of(said.session)
                     if self._peers.meet(index, said, now - asked):
                         self._news.set()
                 elif said.running > 1000 * (now - self._began):
@@ -389,9 +390,6 @@ class ZenohTransport(NodeTransport):
                 self._met.set()
 
         self._wire.get(receiver, age, credentials, self._stretched(HELLO_SECONDS), meet)
-
-    def _note_release(self, address: bytes, session: bytes) -> None:
-        (self._released.add if is_of_earlier_release(session) else self._released.discard)(address)
 
     def _plan(self) -> Plan:
         """Return the links that this node should have now."""

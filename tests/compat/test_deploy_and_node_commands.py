@@ -80,7 +80,7 @@ def test_a_node_takes_part_without_new_rows_and_its_directory_is_audited(
             "node", "--rpc", chain.url, *told, "--poll", "0.2", LEDGERFED_KEY_PASSWORD_FILE="password"
         )
         assert ran.code == 0, ran.err
-        assert ran.out.startswith(f"node 0 of 2 in the federation {deployed['contract']}, listening on")
+        assert f" is in the federation {deployed['contract']} of 2 members, listening on" in ran.out
         assert "round    1  certified    2 admitted" in ran.err
         assert "round    2  commit " in ran.err
         assert "page" not in ran.err

@@ -158,8 +158,8 @@ def _before(machines: Machines, block: str) -> None:
     if "on north.example" in block and "/tmp/founded.json" in block:
         machines.journal("north", "founded 'clinics'")
     if "study propose" in block:
-        for number, name in enumerate(("north", *PARTNERS)):
-            machines.journal(name, f"node {number} of 4 in the federation")
+        for name in ("north", *PARTNERS):
+            machines.journal(name, f"{name} is in the federation")
     if "study show" in block:
         for name in PARTNERS:
             machines.journal(name, "proposes the study")
@@ -175,12 +175,12 @@ def _before(machines: Machines, block: str) -> None:
     if "a new machine" in block:
         machines.run("south", "systemctl stop ledgerfed && rm -r ledgerfed-node journal")
     if "once North is gone" in block:
-        machines.journal("south", "node 1 of 4 in the federation")
+        machines.journal("south", "south is in the federation")
         _require_no_open_port(machines)
         machines.run("north", "kill -KILL $(cat pid) && rm -r ledgerfed-node federation.toml")
         machines.journal("east", "chain away")
     if "remove north" in block:
-        machines.journal("centre", "node 4 of 5 in the federation")
+        machines.journal("centre", "centre is in the federation")
     if "once North is removed" in block:
         until(lambda: machines.members("centre") == [*PARTNERS, "centre"])
 

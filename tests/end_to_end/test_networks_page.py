@@ -72,7 +72,7 @@ def folder(tmp_path_factory):
     script = "".join(line for line in lines if " -m venv " not in line).replace("../..", str(DOCS.parent))
     finished = (until(f"ledgerfed study list --dir {name} | grep -q ' finished '") for name in MEMBERS)
     for command, before in (
-        ("ledgerfed study propose", said_times("^node [0-9] of 4 in the federation", 4)),
+        ("ledgerfed study propose", said_times("^[^:]* is in the federation .* of 4 members", 4)),
         ("cp -r digits", said_times("proposes the study", 3)),
         ("ledgerfed models", said_times(f"round *{ROUNDS}  loss", 4) + "".join(finished)),
         ("ledgerfed study close", "python fetch.py\n"),

@@ -43,7 +43,7 @@ def test_the_page_gives_on_real_nodes_what_it_simulates(tmp_path):
         ledgerfed invite s1 s2 s3 --dir s0/node > lines
         for n in 1 2 3; do $(sed -n ${{n}}p lines) --dir s$n/node & done
         ledgerfed approve s1 s2 s3 --yes --dir s0/node
-        {until_said("^node [0-9] of 4 in the federation", 4, 4)}
+        {until_said("^[^:]* is in the federation .* of 4 members", 4, 4)}
         (cd s0; cp ../plan.toml .; {RSCRIPT} ../propose.R)
         {until_said("proposes the study", 3, 4)}
         for n in 1 2 3; do (cd s$n; {RSCRIPT} ../approve.R); done

@@ -109,7 +109,7 @@ def run_page(folder: Path, options: str = "") -> Sites:
     awaited = f"ledgerfed status --dir neth/node > status && grep -q 'Not heard: {KILLED}' status"
     script = commands_of(PAGE).replace("--task statistics", f"--task statistics {options}")
     for command, wait in (
-        ("ledgerfed study propose", until(said("^node [0-9] of 5 in the federation", 5), 5)),
+        ("ledgerfed study propose", until(said("^[^:]* is in the federation .* of 5 members", 5), 5)),
         ("ledgerfed study show", until(said("proposes the study", 4), 5)),
         ("kill -9", until(said(" sum 1 ", 1), 5)),
         (f"ledgerfed up --dir {KILLED}", until(f"sleep 4; {awaited}", 4) + "cp said said-without-one\n"),

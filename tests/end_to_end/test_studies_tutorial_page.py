@@ -40,7 +40,7 @@ def run_page(folder, script):
         for name in ("c1", "c4")
     )
     for command, wait in (
-        ("ledgerfed study propose table1", until("^node [0-9] of 7 in the federation", 7)),
+        ("ledgerfed study propose table1", until("^[^:]* is in the federation .* of 7 members", 7)),
         ("ledgerfed study list", until("proposes the study", 3 * 6)),
         ("ledgerfed status", until(" converged ", 7 + 7 + 6) + finished),
     ):

@@ -31,6 +31,7 @@ from support.network.flower_apps import calls, flower_python
 import ledgerfed as lf
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.store.directory_version import MARKER
+from ledgerfed.version import VERSION
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]
 
@@ -150,6 +151,16 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
+def require_upgrades_named(folder, behind):
+    east = "--dir", folder / "east"
+    versions = {name: "0.1.0" if name in behind else VERSION for name in NAMES}
+    assert TODAY("status", *east)["versions"] == versions
+    proposed = TODAY("study", "propose", "again", "--from", FINISHED, "--purpose", "Once more", *east)
+    assert proposed["detail"].startswith(
+        f"{', '.join(behind)} must upgrade to ledgerfed 0.2.0 to take part; "
+    )
+
+
 @pytest.mark.parametrize("host", [pytest.param("today", marks=pytest.mark.ci), "released"])
 @pytest.mark.parametrize("stored", CONSORTIA, ids=str)
 def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored, host):
@@ -166,6 +177,7 @@ def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_rel
             version("study", "approve", WAITING, table, "--yes", "--dir", folder / name)
         for name in NAMES:
             hear(clinics, name, "certified", WAITING, round=2)
+        require_upgrades_named(folder, [NAMES[host == "today"], "west"])
         for study in (FINISHED, RUNNING):
             first_two[0]("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
     for study in (FINISHED, RUNNING):

@@ -80,9 +80,10 @@ def own_notes(found: Defences, node: int | None, cases: int, hidden: Counts, cut
             f"this member has {cases:,} cases; its update in round {found.manifest.round} is made of "
             f"{own.sent:,}, which count for {own.counted:,.0f}"
         )
-    for counts, done in ((hidden, "keeps back, as too rare,"), (cut, f"cuts at {found.basis.limit} scales")):
+    extreme = f"as they lie beyond {found.basis.limit} standard deviations"
+    for counts, done, cause in ((hidden, "masks", "as they are too rare"), (cut, "cuts", extreme)):
         if (counts := counts * found.findings.used).any():
-            yield f"this member {done} {_count(counts.sum(), 'value')} of {_most(found, counts)}"
+            yield f"this member {done} {_count(counts.sum(), 'value')} of {_most(found, counts)}, {cause}"
 
 
 def member_rows(found: Defences) -> list[dict[str, Any]]:
@@ -263,7 +264,7 @@ def _masked(found: Defences) -> Iterator[str]:
             f"{rule}, so there is no odds ratio for {_few(said)}. The model may misjudge the risk of such "
             "cases, and where they are recoded, related features take over part of the effect"
         )
-        rule = "fewer values are masked"
+        rule = "further rare values are masked"
     if (slight := (facts.hidden > 0) & result.used & ~lost).any():
         most = "" if facts.is_exact else "at most "
         yield (
@@ -313,15 +314,14 @@ def _cut(found: Defences) -> Iterator[str]:
     if found.fit.limit and (first := found.config.risk):
         yield (
             f"some members' values lie far from the founder's, as at another operating point, so the model "
-            f"cuts at {found.fit.limit} scales from the centre, and not at {first.limit}; check that they "
-            "have the same units"
+            f"cuts at {found.fit.limit} standard deviations from the mean, and not at {first.limit}; check "
+            "that they have the same units"
         )
     cut, lost = found.columns.cut * found.findings.used, found.findings.reasons[CUT]
     if cut.any():
         values = _count(cut.sum(), "value") if found.columns.is_exact else "values"
-        line = (
-            f"the fit has cut {values} at {found.basis.limit} scales from the centre, in {_most(found, cut)}"
-        )
+        limit = f"{found.basis.limit} standard deviations from the mean"
+        line = f"the fit has cut {values} at {limit}, in {_most(found, cut)}"
         mostly = f"; there is no odds ratio for {_columns(found, lost)}, as most unusual values were cut"
         yield line + mostly * bool(lost.any())
 

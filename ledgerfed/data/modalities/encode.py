@@ -199,7 +199,7 @@ def _unmatched(table: ModalityTable, cases: Cases) -> Iterator[str]:
         )
     if strangers.any():
         rows, example = counted(int(strangers.sum()), "row"), table.units[strangers.argmax()]
-        yield f"{table.origin}: left out {rows} of units without a case, such as {example!r}"
+        yield f"{table.origin}: left out {rows} whose ids have no case, such as {example!r}"
 
 
 def _timing(table: ModalityTable, cases: Cases, found: Encoded) -> Iterator[str]:

@@ -189,8 +189,8 @@ class Variables:
             notes.append(f"{origin} lacks {listed(lacking)}, which the model takes as unknown{remedy}")
         if unused := [name for name in self.named if name not in used]:
             notes.append(
-                f"{origin}: left out {listed(unused)}, which the setting 'variables' does not name; by "
-                "default it omits what at the founder is empty, free text, or a category of too few units"
+                f"{origin}: left out {listed(unused)}, which the model does not use. By default, the setting "
+                "'variables' omits a column that is empty, free text or a rare category at the proposer"
             )
         return notes + [
             f"{origin} lacks {name!r} and has {other!r}; if they are the same, write {renaming(other, name)} "

@@ -32,6 +32,7 @@ from ledgerfed.node.runtime.running import Duty, DutyStep, Running
 from ledgerfed.node.runtime.storage.member_record import signed_statement
 from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.store import Outbox, Store
 from ledgerfed.store.kept_history import KeptHistory
@@ -235,7 +236,7 @@ def _tell_start(running: Running) -> None:
     where = "dialling others" if url is None else f"listening on {url}"
     running.control.tell(
         "started",
-        f"node {index} of {len(file.members)} in the federation {contract}, {where}",
+        f"{namer(file.names)(index)} is in the federation {contract} of {len(file.places)} members, {where}",
         node=index,
         contract=contract,
         chain_id=file.federation.chain_id,

@@ -23,7 +23,9 @@ class ForecastOptions:
         None, 'What the target counts, such as "riders"; the same for everybody.', scope=Scope.FOUNDING
     )
     min_series: int | None = setting(
-        None, "Who has fewer series sends nothing; 5 or more where each is a person.", scope=Scope.FOUNDING
+        None,
+        "A member with fewer series sends nothing; set 5 or more if each is a person.",
+        scope=Scope.FOUNDING,
     )
     family: str = setting(
         "auto",

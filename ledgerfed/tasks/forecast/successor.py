@@ -45,7 +45,13 @@ def decisions_in_words(decisions: Decisions) -> dict[str, str]:
     by_themselves = ("columns", "flags", "observed", "encodings", "rule")
     plain = {key: value for key, value in decisions.own_document().items() if key not in by_themselves}
     return {
-        **in_words(plain | {"step": str(decisions.frequency), "every": f"{decisions.news_rows} new rows"}),
+        **in_words(
+            plain
+            | {
+                "step": str(decisions.frequency),
+                "every": f"{decisions.news_rows} new row{'s' * (decisions.news_rows != 1)}",
+            }
+        ),
         **{f"column {name}": "a number that is known ahead" for name in decisions.columns},
         **{f"column {name}": "0 or 1, known ahead" for name in decisions.flags},
         **{f"covariate {one.name}": f"lags {spelled(one.lags)}" for one in decisions.observed},

@@ -40,7 +40,7 @@ class Rounds:
     )
     optimizer: str | None = setting(
         None,
-        "The server optimiser: fedavg, fedavgm, fedadam, fedyogi or fedadagrad; no epoch changes it.",
+        "The server optimiser: fedavg, fedavgm, fedadam, fedyogi or fedadagrad; it cannot change later.",
         scope=_ALWAYS,
     )
     server_learning_rate: float | None = setting(None, "The server optimiser's learning rate.", scope=_ALWAYS)
@@ -50,7 +50,7 @@ class Rounds:
     tau: float | None = setting(None, "What is added to the root of the second moment.", scope=_ALWAYS)
     proximal_mu: float | None = setting(
         None,
-        "The weight of FedProx's term; clients get it in `config`, and no epoch changes it.",
+        "The weight of FedProx's term; clients get it in `config`, and it cannot change later.",
         scope=_ALWAYS,
     )
 

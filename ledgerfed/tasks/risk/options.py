@@ -28,7 +28,7 @@ class RiskPlan:
         5, "The least events, and non-events, behind an open update and any change of it.", least=1
     )
     min_units: int = setting(
-        2, "From so many patients or machines; who has fewer gets the model, but sends nothing.", least=1
+        2, "The least patients or machines behind an open update; with fewer, a member sends none.", least=1
     )
     publish_units: bool = setting(False, "Publish the centres and scales of your features.")
     regime: str = setting(

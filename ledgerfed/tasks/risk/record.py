@@ -98,6 +98,7 @@ def _in_words(fit: Fit) -> str:
     behind = f"{fit.cases} cases with {fit.events} events"
     if fit.converged:
         return f"the model fits {behind}; `ledgerfed predict` ranks yours by risk"
+    moved = (fit.step / ONE) ** 0.5
     return (
-        f"{behind}; the coefficients moved by {(fit.step / ONE) ** 0.5:.2g} standard errors, so rounds go on"
+        f"{behind}; the coefficients moved by {moved:,.{2 * (moved < 10)}f} standard errors, so rounds go on"
     )

@@ -102,7 +102,7 @@ def test_the_encoder_follows_from_the_table(tmp_path, cell, kind):
 
 def test_rows_of_units_without_a_case_are_counted():
     found = encode(settle("m", TABLE), TABLE, cases())
-    assert found.notes == ("the table 'm': left out 1 row of units without a case, such as '9'",)
+    assert found.notes == ("the table 'm': left out 1 row whose ids have no case, such as '9'",)
 
 
 def test_cases_before_all_rows_are_noted():

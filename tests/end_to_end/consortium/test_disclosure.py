@@ -87,7 +87,7 @@ def test_a_forecast_says_that_it_goes_on_and_that_one_series_has_no_cover(sites)
     found = disclosure_of(sites.propose("south", "visits", TABLES / "south.csv", target="visits"))
     assert found.reads[0].columns[0] == "visits"
     assert "no end date" in words(found)
-    assert "one series has no cover" in words(found)
+    assert "if a site has only one series" in words(found)
     assert "the newest values" in found.brief()["What is at risk"]
 
 

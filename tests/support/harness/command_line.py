@@ -81,7 +81,7 @@ def until_said(words: str, times: int, nodes: int, seconds: int = 900) -> str:
 
 def waiting_for_nodes(script: str, nodes: int) -> str:
     """Return a tutorial's commands with the waits that it asks for before and after each proposal."""
-    founded = until_said(f"^node [0-9]* of {nodes} in the federation", nodes, nodes)
+    founded = until_said(f"^[^:]* is in the federation .* of {nodes} members", nodes, nodes)
     script = script.replace("ledgerfed study propose", founded + "ledgerfed study propose", 1)
 
     def heard(proposal: re.Match[str]) -> str:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import csv
 import io
 from collections.abc import Iterator, Mapping, Sequence
-from importlib.metadata import version
 from typing import Any, Final
 
 from ledgerfed.cli.evaluation.attacks.baselines import BASELINES
 from ledgerfed.cli.evaluation.attacks.catalogue import ROUNDS, find_attack
 from ledgerfed.cli.evaluation.attacks.target import Target
 from ledgerfed.cli.evaluation.attacks.trials import NOBODY
+from ledgerfed.version import VERSION
 
 GROWTH: Final = 1.05
 """The honest members' MSE under attack over that without, at most."""
@@ -36,7 +36,7 @@ def gather(documents: Sequence[Record]) -> dict[str, Any]:
     of = by_scenario(attacks)
     targets = [target for calm in without for target in _targets(calm, of.get(calm["scenario"], []))]
     return {
-        "version": version("ledgerfed"),
+        "version": VERSION,
         "rounds": ROUNDS,
         "targets": [target.document() for target in targets],
         "without": without,

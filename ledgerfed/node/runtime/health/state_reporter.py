@@ -32,6 +32,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.transport.crowd import crowd_factor, slack
 from ledgerfed.transport.peers_note import NOTE_SECONDS, PeersNote
 from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE
+from ledgerfed.version import VERSION
 
 SHORTEST_PAUSE: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
@@ -170,6 +171,7 @@ class StateReporter:
             chain = self._watch.sight()
             standing, turnout = self._standing, self._turnout
             facts = {
+                "version": VERSION,
                 "stopped": stopped,
                 "certified": self._certified,
                 "certified_at": self._certified_at,

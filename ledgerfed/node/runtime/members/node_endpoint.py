@@ -79,7 +79,7 @@ def tell_request(tell: Reporter, name: str, address: bytes, stake: DeclaredSize 
     """Say once that an invitee asks to join with the key of this address, and what lets it in."""
     remedy = f"`ledgerfed approve {name}` lets it in"
     stated = "" if stake is None else f", and it states {size_in_words(stake)}"
-    tell.once("partners", f"{name} asks to join, its key is {fingerprint(address)}{stated}; {remedy}")
+    tell.once("partners", f"{name} asks to join, with the key {fingerprint(address)}{stated}; {remedy}")
 
 
 def _told(door: str, public: str, *, private: str) -> str:

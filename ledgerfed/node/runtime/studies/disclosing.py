@@ -138,9 +138,7 @@ class StudyDisclosure:
             leaves = "updates that are computed from its rows"
             sees = f"each of the study's {sizes} members, and whoever gets an audit bundle or a key from one"
         else:
-            leaves = (
-                f"shares of its figures, from which the study's {sizes} members learn sums over all sites"
-            )
+            leaves = f"secret shares of its figures; the study's {sizes} members learn sums over all sites"
             colluding = min(self.sizes, key=lambda size: size.colluders or 0).colluding
             sees = (
                 f"any member can work out some of this site's figures, and {colluding} can read them all"
@@ -314,7 +312,7 @@ def _insiders(configs: Sequence[FederationConfig], members: Sequence[int]) -> It
 def _colluders(count: int, members: int) -> str:
     if count == members - 1:
         return "the one other member" if count == 1 else f"all {count} other members together"
-    return f"{count} holders of shares who collude"
+    return f"{count} committee members who collude"
 
 
 def _outsiders(*, has_sizes: bool) -> Iterator[Reader]:

@@ -28,6 +28,7 @@ from ledgerfed.node.runtime.storage.showcase import is_simulated
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.final_bundle import FINAL
 from ledgerfed.node.runtime.studies.lacking import lack_of
+from ledgerfed.node.runtime.studies.member_versions import member_versions, upgrades_in_words
 from ledgerfed.protocol.charter import LAST_TIME, Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
@@ -136,7 +137,9 @@ def study_overview(directory: Path) -> tuple[StudySummary, ...]:
         StudySummary(name=name, folder=book.home / STUDIES / name, state=DAMAGED, detail=str(error))
         for name, error in book.damaged.items()
     )
-    return *root, *(_of_record(record, file, own, known) for record in records.values()), *damaged
+    versions = member_versions(file, read_sight(book.home))
+    proposed = (_of_record(record, file, own, known, versions) for record in records.values())
+    return *root, *proposed, *damaged
 
 
 def summary_named(directory: Path, name: str) -> StudySummary:
@@ -196,18 +199,24 @@ def _as_simulated(summary: StudySummary) -> StudySummary:
 
 
 def _of_record(
-    record: StudyRecord, file: FederationFile, own: bytes, known: Mapping[bytes, str]
+    record: StudyRecord,
+    file: FederationFile,
+    own: bytes,
+    known: Mapping[bytes, str],
+    versions: Mapping[str, str | None],
 ) -> StudySummary:
     proposal, names = record.proposal, dict(zip(file.addresses, file.names, strict=True))
     answers = tuple(_reply(record, address, names) for address in record.invited)
     before, study, part = proposal.predecessor, record.federation, _part(record, own)
     waiting = Waiting(record, {file.addresses[index]: name for name, index in file.places.items()}, own)
     wait = waiting.of_proposal(int(time.time()))
+    asked = [one.member for one in answers if one.part is Part.ASKED]
+    upgrades = upgrades_in_words(proposal.settings, asked, versions) if asked else ""
     summary = StudySummary(
         name=record.name,
         folder=record.folder,
         state=LAPSED if record.stage is Stage.PROPOSED and wait is None else str(record.stage),
-        detail=_detail(record, part, answers, wait),
+        detail=f"{upgrades}; " * bool(upgrades) + _detail(record, part, answers, wait),
         task=proposal.task,
         privacy=_privacy(proposal.settings),
         purpose=proposal.purpose,

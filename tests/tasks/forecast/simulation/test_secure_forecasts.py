@@ -37,7 +37,7 @@ def test_members_take_part_in_as_many_sums_as_their_histories_allow(secure):
         *[(0, 1, 2, 3)] * 2,
     ]
     assert secure.notes[-1].startswith("updates are hidden; 3 sums of 4 to 5 members made the model. Until")
-    assert any("'shop 4' skipped round 2, 3: a batch takes" in note for note in secure.notes)
+    assert any("'shop 4' skipped round 2, 3: the next sum needs" in note for note in secure.notes)
     assert secure.refused.empty
 
 

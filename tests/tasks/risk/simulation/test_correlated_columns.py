@@ -77,7 +77,9 @@ def test_plants_at_other_operating_points_keep_their_values(privacy):
     fed = trained(UNLIKE, privacy)
     assert area(fed, UNLIKE) > BEST - 0.03
     assert (limit := fed.basis.limit) in (16, 32)
-    assert any(f"cuts at {limit} scales from the centre, and not at 4" in note for note in fed.notes)
+    assert any(
+        f"cuts at {limit} standard deviations from the mean, and not at 4" in note for note in fed.notes
+    )
     rounds = fed.trained.rounds
     assert exported(fed.basis, rounds.model, rounds.fit, 1)["limit"] == limit
 

@@ -274,7 +274,9 @@ def test_cut_values_are_counted_and_a_column_that_is_mostly_cut_gets_no_odds_rat
     table.loc[:5, "sodium"], table["age"] = 170, table.age.clip(40, 80)
     table["dose"] = np.where(table.index % 15 == 0, rng.uniform(50, 60, N), 0)
     fed = fit(outcomes, table, units={"t": {"dose": (0, 5), "sodium": (140, 3)}})
-    assert "cut 38 values at 4 scales from the centre, in 'dose', 'sodium'" in note(fed.notes, "cut")
+    assert "cut 38 values at 4 standard deviations from the mean, in 'dose', 'sodium'" in note(
+        fed.notes, "cut"
+    )
     found = Ledger(fed).published()
     assert withheld(fed.coefficients()) == withheld(found.terms()) == {"dose": "cut"}
     assert "in 'dose', 'sodium'" in note(notes_on(found), "cut")

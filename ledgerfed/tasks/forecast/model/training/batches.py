@@ -106,7 +106,7 @@ def span_of(panels: Sequence[Panel]) -> tuple[Span, ...]:
 
 
 def _when(panels: Sequence[Panel], border: int, have: int, needed: int) -> str:
-    lack = f"a batch takes {needed} rows that have been in no sum, and there are {have}"
+    lack = f"the next sum needs {needed} rows that were in no earlier one, and there are {have}"
     known = [(panel, int(rows[-1])) for panel in panels if (rows := _with_values(panel)).size]
     if not known:
         return "no series has rows enough to train on; give more rows"

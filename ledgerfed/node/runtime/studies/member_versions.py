@@ -1,0 +1,56 @@
+"""Which version of ledgerfed each member runs, and who must upgrade to take part in a study.
+
+Members state their versions themselves. No round depends on them, so one that lies only misleads this advice.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.node.runtime.health.standing import NodeSight
+from ledgerfed.protocol.versions import RULES, RULES_9
+from ledgerfed.version import EARLIER, VERSION, numbers_of
+
+_FIRST_WITH_RULES: Final = {RULES_9.version: "0.2.0"}
+
+
+def member_versions(file: FederationFile, node: NodeSight | None) -> dict[str, str | None]:
+    """Return the version of each member's node by name; None if this site's node has not heard it."""
+    note = {} if node is None else node.note
+    noted = {peer["index"]: peer.get("version") for peer in note.get("peers", ())}
+    noted[note.get("index")] = note.get("version", EARLIER)
+    return {name: noted.get(index) for name, index in file.places.items()}
+
+
+def versions_in_words(versions: Mapping[str, str | None]) -> str:
+    """Return the members by version, newest first, as a sentence."""
+    known = sorted({one for one in versions.values() if one}, key=numbers_of, reverse=True)
+    if len(known) == 1 and all(versions.values()):
+        return f"Every member runs ledgerfed {known[0]}."
+    groups = {one: [name for name, has in versions.items() if has == one] for one in (*known, None)}
+    said = (f"{one or 'not known yet'} at {', '.join(names)}" for one, names in groups.items() if names)
+    return f"Versions of ledgerfed: {'; '.join(said)}."
+
+
+def upgrades_in_words(settings: str, asked: Sequence[str], versions: Mapping[str, str | None]) -> str:
+    """Return who of the `asked` members must upgrade for a proposal's `settings`; "" if nobody is known."""
+    rules = _rules_in(settings)
+    if rules > RULES.version:
+        return f"this site must upgrade, since the study needs a ledgerfed newer than {VERSION}"
+    needed = _FIRST_WITH_RULES.get(rules, EARLIER)
+    behind = [name for name in asked if numbers_of(versions.get(name) or needed) < numbers_of(needed)]
+    return f"{', '.join(behind)} must upgrade to ledgerfed {needed} to take part" if behind else ""
+
+
+def _rules_in(settings: str) -> int:
+    """Return the rules that settings name, else 0; `study show` reports settings that cannot be read."""
+    try:
+        rules = json.loads(settings).get("rules")
+    except (ValueError, AttributeError, RecursionError):
+        return 0
+    return rules if isinstance(rules, int) else 0

@@ -1,0 +1,15 @@
+"""The program's version, which the package's metadata also takes from here.
+
+Internal: it may change in any release.
+"""
+
+from typing import Final
+
+VERSION: Final = "0.2.0"
+EARLIER: Final = "0.1.0"
+"""What every release before 0.2.0 calls itself."""
+
+
+def numbers_of(version: str) -> tuple[int, ...]:
+    """Return major, minor and patch, by which versions are ordered."""
+    return tuple(map(int, version.split(".")))
