@@ -43,10 +43,10 @@ EXTRAS := $(addprefix --extra ,dicom noise parquet postgresql recordings statist
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
-.PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
+.PHONY: dist gas bench-api bench-chain bench-fit bench-links bench-series screenshots clean
+.PHONY: bench-accuracy bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
 .PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
-.PHONY: docs bench-flower bench-reputation bench-tunnel system-programs chromium
+.PHONY: docs bench-flower bench-reputation system-programs chromium
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -147,9 +147,6 @@ dist: $(VENV)/installed-test
 	cd dist && ../$(VENV)/tried/bin/ledgerfed simulate --json > /dev/null
 	@ls -l dist
 
-bench: $(VENV)/$(BYZFL)/installed
-	@$(BIN)/python benchmarks/aggregation/rules.py $(ARGS)
-
 bench-chain: $(VENV)/installed-test $(CLIENTS)
 	$(BIN)/python benchmarks/chain/chain_throughput.py
 
@@ -162,17 +159,9 @@ bench-ratios: $(VENV)/installed-test
 bench-fit: $(VENV)/installed-test
 	@$(BIN)/python benchmarks/forecast/fit_times.py $(ARGS)
 
-# How long it takes to decide a round, and to audit a thousand; the thousand take minutes to make.
-bench-decide: $(VENV)/installed-test
-	@$(BIN)/python benchmarks/nodes/decide_times.py
-	@PYTHONPATH=tests $(BIN)/python benchmarks/nodes/audit_times.py $(ARGS)
-
 # ARGS="ring --members 32" for other cases.
 bench-links: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python benchmarks/nodes/links.py $(ARGS)
-
-bench-tunnel: system-programs $(VENV)/installed-test
-	@PYTHONPATH=tests $(BIN)/python benchmarks/nodes/tunnel_cost.py $(ARGS)
 
 # ARGS="--case four" for four members alone.
 bench-rounds: $(VENV)/installed-test $(CLIENTS)
@@ -197,9 +186,6 @@ bench-series: $(VENV)/installed-test
 # ARGS="DIRECTORY --part report --jobs 2"; benchmarks/forecast/accuracy_data.py names the public files of the directory.
 bench-accuracy: $(READERS)/installed
 	@PYTHONPATH=$(READERS) $(BIN)/python benchmarks/forecast/accuracy.py $(ARGS)
-
-bench-cross-validation: $(VENV)/installed-test
-	@$(BIN)/python benchmarks/forecast/cross_validation_cost.py $(ARGS)
 
 gas: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python tests/contracts/gas.py $(ARGS)

@@ -1,1 +1,1 @@
-"""The programs behind `make bench` and the documented measurements, by subject."""
+"""The programs behind the documented measurements, by subject."""

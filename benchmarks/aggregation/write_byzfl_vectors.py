@@ -1,6 +1,6 @@
 """Write tests/consensus/aggregation/rules/byzfl.json: small inputs, and what byzfl 0.0.11 makes of them.
 
-    make bench ARGS="--sizes 20x200"        # makes the environment
+    make .venv/byzfl-0.0.11/installed
     .venv/byzfl-0.0.11/bin/python benchmarks/aggregation/write_byzfl_vectors.py
 
 The inputs are integers, so that both sides see the same numbers, and small enough to be multiplied until

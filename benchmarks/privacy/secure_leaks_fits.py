@@ -30,7 +30,7 @@ from benchmarks.privacy.secure_leaks_descent import Evidence, Opened, Patients, 
 from benchmarks.privacy.secure_leaks_runs import Fits, Sum
 from benchmarks.privacy.secure_leaks_views import Batch, in_memory
 from ledgerfed.consensus.newton.gradient_steps import ridge_of
-from ledgerfed.data.metrics import auroc, log_loss
+from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.score import ONE
@@ -310,18 +310,6 @@ def refits(trial: Trial) -> Figures:
     yield f"in {MOST_FITS - 1} refits", _with(found, *_side_tests(trial, fits, trial.others))
 
 
-def held_back(trial: Trial) -> Figures:
-    """Yield the same if each refit left out a secret tenth of the patients, which the product does not."""
-    rng, fits, tested = np.random.default_rng(trial.seed), [trial.first], trial.patients(trial.sites.others)
-    for _ in range(MOST_FITS - 1):
-        fits.append(fits[-1].refitted([rng.permutation(rows)[STAYS // 10 :] for rows in trial.sites.own]))
-    yield from ((f"a tenth held back: {name}", found) for name, found in _changed(trial, fits[1]))
-    yield f"a tenth held back: in {MOST_FITS - 1} refits", trial.read(trial.opened(fits[-1].sums), trial.ours)
-    for name, one in (("all patients", trial.second), ("a tenth held back", fits[1])):
-        yield f"{name}: a refit's AUROC", auroc(tested.y, tested.risks(one.theta))
-        yield f"{name}: a refit's log loss", log_loss(tested.y, tested.risks(one.theta))
-
-
 STUDIES: dict[str, Callable[[Trial], Figures]] = {
     "descent": descent,
     "one-pass": one_pass,
@@ -330,7 +318,6 @@ STUDIES: dict[str, Callable[[Trial], Figures]] = {
     "growth": growth,
     "changes": changes,
     "refits": refits,
-    "held-back": held_back,
 }
 BLENDED = ("descent", "one-pass", "refits")
 """The studies with several kinds of tests."""

@@ -88,21 +88,6 @@ def plainly(scenario: data.Scenario, **options: Any) -> Figures:
     yield from federated(fed, by_member(fed, scenario))
 
 
-def windows(folder: Path, seed: int) -> Figures:
-    """Yield the global model's figures on the engines' event log, with all history and the default window."""
-    scenario = data.engine_log(folder, seed)
-    life, cases = scenario.test.set_index("unique_id").ds, scenario.tested["speed"][["unique_id", "ds"]]
-    cases = cases[cases.ds < cases.unique_id.map(life)][::3]
-    y = (cases.unique_id.map(life) - cases.ds <= data.HORIZON).to_numpy(float)
-    for privacy in ("open", "secure-sum"):
-        for name, window in {"all history": "", "default window": None}.items():
-            encoders = {modality: {"window": window} for modality in scenario.modalities}
-            fed = trained(scenario, horizon=data.HORIZON, privacy=privacy, encoders=encoders)
-            risk = fed.predict(cases, scenario.tested).risk.to_numpy()
-            yield f"{privacy}, {name}: auroc", auroc(y, risk)
-            yield f"{privacy}, {name}: log_loss", log_loss(y, risk)
-
-
 def without_labs(folder: Path, seed: int) -> Figures:
     scenario, lacking = data.icu(folder, seed), [f"m{k:02}" for k in range(1, 20, 2)]
     whole = by_member(trained(scenario), scenario)["auroc", "federated"].drop(lacking)
@@ -197,7 +182,6 @@ STUDIES: dict[str, Callable[[Path, int], Figures]] = {
     ),
     "engines": lambda folder, seed: against_rivals(data.engines(folder, seed)),
     "engine-log": lambda folder, seed: plainly(data.engine_log(folder, seed), horizon=data.HORIZON),
-    "windows": windows,
     "types-200": lambda folder, seed: natural(data.icu_types(folder, seed, 200)),
     "types": lambda folder, seed: natural(data.icu_types(folder, seed, None)),
     "heart": lambda folder, seed: natural(data.heart(folder, seed)),

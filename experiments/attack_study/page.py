@@ -14,8 +14,8 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.cli.evaluation.attacks.summary import Record, by_scenario
-from ledgerfed.cli.evaluation.attacks.tables import attack_table, summary_table
+from ledgerfed.cli.evaluation.attacks.summary import Record
+from ledgerfed.cli.evaluation.attacks.tables import summary_table
 from ledgerfed.cli.evaluation.check import read_results
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 
@@ -36,8 +36,6 @@ def replace_table(text: str, table: Sequence[str], begin: str = BEGIN, end: str 
 def sections(found: Record) -> Iterator[str]:
     """Yield the generated part of docs/measurements/attacks.md."""
     yield from ("### Summary", "", *summary_table(found))
-    for name, attacks in by_scenario(found["attacks"]).items():
-        yield from ("", f"### Every attack on {name}", "", *attack_table(attacks))
 
 
 def main(arguments: Sequence[str]) -> int:

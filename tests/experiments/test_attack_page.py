@@ -24,7 +24,7 @@ def test_only_what_is_between_the_marks_changes_and_both_marks_are_needed(tmp_pa
     page.write_text(f"before\n{BEGIN}\nstale\n{END}\nafter", "utf-8")
     assert main(["found.json"]) == 0
     text = page.read_text("utf-8")
-    assert ("| ALIE |" in text, "stale" in text) == (True, False)
+    assert ("| worst of 1 " in text, "stale" in text) == (True, False)
     assert text.startswith(f"before\n{BEGIN}\n### Summary\n\n| scenario |")
     assert text.endswith(f"|\n{END}\nafter")
     page.write_text("nothing", "utf-8")
