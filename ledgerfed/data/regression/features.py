@@ -72,6 +72,14 @@ def shared_columns(
     return _with_year(lagged, rows) if yearly else lagged
 
 
+def suits_short_term(frequency: Frequency, rows: int) -> bool:
+    """Return whether a new federation should get `short_term`: an ordinary member has a whole day of rows.
+
+    That model reads the clock. With less, it would forecast times of day on which nobody has trained.
+    """
+    return rows * frequency.period >= DAY
+
+
 def _with_year(basis: Basis, rows: int) -> Basis:
     """Return the basis with as many harmonics of the year as the rows allow, or unchanged if that is none.
 

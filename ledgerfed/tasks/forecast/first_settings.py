@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from ledgerfed.data.regression.features import suits_short_term
 from ledgerfed.data.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
 from ledgerfed.data.tables.profile import Survey
 from ledgerfed.data.tables.public_holidays import has_holidays
@@ -50,7 +51,8 @@ def decide(
         rule=frequency.rule,
         country=(country or "") if has_holidays(frequency) else "",
     )
-    fullest = replace(decisions, yearly=True, short_term=True, encodings=tuple(encodings))
+    short_term = suits_short_term(frequency, found.rows)
+    fullest = replace(decisions, yearly=True, short_term=short_term, encodings=tuple(encodings))
     return replace(decisions, yearly=fullest.tells_variation, short_term=bool(fullest.basis().units))
 
 

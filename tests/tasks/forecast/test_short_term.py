@@ -1,17 +1,20 @@
 """The global model of rows shorter than an hour, on generated speeds that break down in rush hours."""
 
 import numpy as np
+import pandas as pd
 import pytest
 from support.forecast.generated_speeds import DAY, speeds
 
 import ledgerfed as lf
 from ledgerfed.data.regression import Basis, short_term
 from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.tables.dataframe import read_series
 from ledgerfed.data.tables.profile import survey
 from ledgerfed.data.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import decide
 from ledgerfed.tasks.forecast.model.validation import stacked
 from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 TIMES = np.datetime64("2026-03-02", "s") + 900 * np.arange(10 * DAY)
@@ -51,6 +54,17 @@ def test_settings_from_before_the_key_keep_their_lags(tmp_path):
     basis = Decisions.from_document(earlier).basis()
     assert basis.lags[:3] == (1, 2, 3)
     assert "units" not in basis.document()["target"]
+
+
+@pytest.mark.parametrize(("rows", "has_it"), [(600, False), (1500, True)])
+def test_a_new_federation_needs_a_day_of_rows_and_stored_settings_keep_their_model(tmp_path, rows, has_it):
+    minutes = pd.date_range("2026-03-02", periods=rows, freq="min")
+    table = pd.DataFrame({"unique_id": "a", "ds": minutes, "y": np.random.default_rng(0).normal(size=rows)})
+    table.to_csv(tmp_path / "own.csv", index=False)
+    decisions = decide(survey(Source(str(tmp_path / "own.csv"))), None, 4)
+    assert bool(decisions.basis().units) == has_it
+    assert bool(chosen_basis(read_series(table, 1), 1, (), logarithm=False).units) == has_it
+    assert Decisions.from_document(decisions.document() | {"short_term": True}).basis().units
 
 
 @pytest.mark.parametrize("privacy", ["open", "secure-sum"])

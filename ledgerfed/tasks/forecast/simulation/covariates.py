@@ -14,7 +14,7 @@ from ledgerfed.data.modalities.encoder import ModalityTable, Work
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.regression.basis import ANY, HELD, PAST, ChannelTerm
-from ledgerfed.data.regression.features import shared_columns
+from ledgerfed.data.regression.features import shared_columns, suits_short_term
 from ledgerfed.data.regression.observed import observed_in
 from ledgerfed.data.regression.screening import screen, varying
 from ledgerfed.data.tables.dataframe import SeriesTable
@@ -70,7 +70,8 @@ def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], 
     )
     seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
     observed = screen(seen, columns(), ordinary)
-    return columns(observed=observed, encodings=encodings, yearly=True, short_term=True)
+    short_term = suits_short_term(table.frequency, ordinary)
+    return columns(observed=observed, encodings=encodings, yearly=True, short_term=short_term)
 
 
 def node_needs(table: SeriesTable, basis: Basis, member_of: Mapping[str, str]) -> Iterator[str]:
