@@ -217,10 +217,13 @@ class _TlsServer(uvicorn.Server):
     """Drops its connections when it stops: TLS waits for a farewell that an idle client never sends."""
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
-        transports = [connection.transport for connection in self.server_state.connections]
-        for transport in transports:
-            asyncio.get_running_loop().call_later(DRAIN_SECONDS / 4, transport.abort)
+        asyncio.get_running_loop().call_later(DRAIN_SECONDS / 4, self._drop_connections)
         await super().shutdown(sockets)
+
+    def _drop_connections(self) -> None:
+        """Drop all that there are by now: a handshake may have ended since the shutdown began."""
+        for connection in [*self.server_state.connections]:
+            connection.transport.abort()
 
 
 class _Running:

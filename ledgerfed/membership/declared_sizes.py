@@ -130,9 +130,11 @@ def own_size_in_words(stake: DeclaredSize, *, of_network: bool = False) -> str:
     leaving = (
         "if you leave, the others may start again without you, and the two totals then show your figures"
         if stake.allows_restart
-        else "if you leave before the last sum, the plan halts rather than show your figures by difference"
+        else "if you leave before the last sum, the study stops: a sum without you would show your figures"
     )
-    return f"your size is {stake.size}: all members and auditors see this bound on your rows; {leaving}"
+    return (
+        f"your size is {stake.size}: members and auditors see that you have at most so many rows; {leaving}"
+    )
 
 
 def require_as_stated(stated: DeclaredSize, found: DeclaredSize, federation: str) -> None:
