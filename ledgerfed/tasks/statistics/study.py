@@ -95,7 +95,7 @@ def simulate_statistics(
         on_progress: is told each round of an analysis; by default a terminal shows them.
         chosen: the task's settings, such as `min_cell` for `release()` (docs/reference/settings.md).
 
-    docs/how-to/statistics.md has the methods.
+    docs/reference/statistics.md has the methods.
     Raises:
         InvalidValueError: the frame or an argument cannot be used.
         NotFoundError: there is no table at the path.

@@ -12,18 +12,20 @@ import pytest
 from support.consensus.sum_recorder import MEMBERS_STEPS, STEPS, Watched
 from support.federations.secure_world import Numbers, opened_sums
 
-from benchmarks.nodes.decide_times import FEDERATION, Case, configuration
+from ledgerfed.data.regression.features import shared_columns
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.node.rounds.secure.opener import Opener
 from ledgerfed.node.rounds.secure.sums import NodeSums
 from ledgerfed.node.rounds.task import Summands
+from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import open_store
+from ledgerfed.tasks.forecast.defaults import configuration
 
 OWNER = demo_key(11, 5)
 slow = partial(pytest.param, marks=pytest.mark.slow)
@@ -296,8 +298,10 @@ def test_a_joiner_meets_only_new_values_and_holds_shares_at_once(watch):
 
 
 def test_a_secure_federation_continues_no_other_whose_values_it_would_send_again():
-    config = with_privacy(configuration(Case(7, 4, 0)), SecureSum())
-    earlier = Predecessor(FEDERATION, bytes(32), 1, encode_model(config.genesis_model()), ())
+    config = with_privacy(configuration("sums", shared_columns("y", "", 86_400, 100), 7), SecureSum())
+    earlier = Predecessor(
+        Federation(31337, bytes(range(20))), bytes(32), 1, encode_model(config.genesis_model()), ()
+    )
     assert replace(config, privacy=None, predecessor=earlier).predecessor == earlier
     with pytest.raises(InvalidValueError, match="cannot continue another one"):
         replace(config, predecessor=earlier)

@@ -105,7 +105,7 @@ def simulate_network(
         on_progress: is told each round; by default a terminal shows them.
         plan: the task's settings, such as `rule`, `top_k` and `optimizer` (docs/reference/settings.md).
 
-    docs/how-to/networks.md has the details. A client that fails sits that round out, with a warning and a
+    docs/reference/networks.md has the rules. A client that fails sits that round out, with a warning and a
     note.
     Raises:
         InvalidValueError: an argument cannot be used.

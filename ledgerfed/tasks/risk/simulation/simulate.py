@@ -122,7 +122,7 @@ def simulate_risk(
         event: the value of the outcome that is the event, such as "dead", or several; all others are none.
         chosen: the task's settings, such as `predictors` and `epsilon` (docs/reference/settings.md).
 
-    `risk.model.options.RiskOptions` explains `encoders` and `units`, docs/how-to/risk.md the method. The
+    `risk.model.options.RiskOptions` explains `encoders` and `units`, docs/reference/risk.md the method. The
     member with the most cases is the founder, whose units are shared. Whatever is doubtful in the input is a
     warning and a note.
     Raises:
