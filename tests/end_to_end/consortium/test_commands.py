@@ -92,7 +92,7 @@ def test_a_proposal_hides_updates_and_says_so_and_what_all_will_see(sites):
     ).out
     assert settings_of(sites.record("north", "visits").proposal).privacy is not None
     for words in (
-        "updates are hidden",
+        "secure aggregation hides the updates",
         "also those who decline",
         "names of your columns",
         "node does not run",
