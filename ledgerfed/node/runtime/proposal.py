@@ -70,7 +70,8 @@ class Request:
 class Proposal:
     """A founder's settings, notes on how its table was read, and notes on what was chosen.
 
-    `size` and `encodings` are those of `write_founder`.
+    `table_notes` also say how a client was read, and where a value that the founder gave does not hold:
+    `study propose` always prints them. `size` and `encodings` are those of `write_founder`.
     """
 
     founder: Founder

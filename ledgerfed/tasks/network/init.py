@@ -65,16 +65,9 @@ def measured(
     decisions = replace(
         decisions, plan=NetworkPlan.of(config), score_seconds=max(decisions.score_seconds, needed)
     )
-    choices = (
-        *_about_model(genesis.basis),
-        *of_client,
-        *more,
-        *draw_notes(config, decisions.members),
-        f"privacy is {'; '.join(promises(config))}",
-    )
-    return Proposal(
-        replace(founder, decisions=decisions), table_notes=tuple(dict.fromkeys(notes)), choices=choices
-    )
+    of_input = (*dict.fromkeys(notes), *of_client, *draw_notes(config, decisions.members))
+    choices = (*_about_model(genesis.basis), *more, f"privacy is {'; '.join(promises(config))}")
+    return Proposal(replace(founder, decisions=decisions), table_notes=of_input, choices=choices)
 
 
 def _about_model(basis: NetworkBasis) -> Iterator[str]:

@@ -110,3 +110,16 @@ def test_a_backup_says_that_it_holds_the_rows_of_an_approved_study(sites, table,
     assert "the snapshot of the member's rows (cohort)" in said
     assert "patients' rows" in said
     assert "snapshot" not in sites.done("west", "backup", tmp_path / "west.backup", "--no-passphrase")
+
+
+@pytest.mark.integration
+def test_a_proposer_is_told_that_its_fraction_is_raised(sites, tmp_path):
+    (client := tmp_path / "client.py").write_text(
+        "import numpy as np\n"
+        "class Client:\n"
+        "    def get_parameters(self, config): return [np.ones(8, np.float32)]\n"
+        "    def fit(self, parameters, config): return parameters, 1, {}\n"
+        "    def evaluate(self, parameters, config): return 1.0, 1, {}\n"
+    )
+    options = ("--client", f"{client}:Client", "--fraction", "0.25", "--purpose", "Try")
+    assert "so it is raised" in sites.done("north", "study", "propose", "net", *options)

@@ -72,7 +72,10 @@ def said(sites, name, event, study, after=0):
 
 
 def test_studies_of_three_tasks_run_at_once_and_name_themselves(nodes):
-    assert nodes.hear("west", "started", "line")["detail"].startswith("line: node 2 of 3")
+    started = nodes.hear("west", "started", "line")
+    assert started["detail"].startswith("line: west is in the federation 0x")
+    assert " of 3 members" in started["detail"]
+    assert started["node"] == 2
     lines = [line for node in nodes.nodes.values() for line in node.said]
     assert {line.get("study") for line in lines if line["event"] == "certified"} == {
         "line",
