@@ -16,6 +16,7 @@ CLIENTS := tests/clients/node_modules/.package-lock.json
 HARDHAT := tests/hardhat/node_modules/.package-lock.json
 PROGRAMS := $(VENV)/programs/installed
 BROWSER := $(VENV)/browser/installed
+R := $(VENV)/r/installed
 API_CLIENTS := $(VENV)/api-clients/installed
 DOCS := $(VENV)/docs/installed
 READERS := $(VENV)/readers
@@ -83,7 +84,7 @@ ci-with-torch:
 		$$(grep -rl --include 'test_*.py' mark.torch tests)
 
 # The same command goes on after a stop or a failure. The run after a complete one begins anew.
-test-all: chromium system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(API_CLIENTS) $(FLOWER)/installed
+test-all: chromium system-programs lint analyse docs $(CLIENTS) $(HARDHAT) $(BROWSER) $(R) $(API_CLIENTS) $(FLOWER)/installed
 	$(ON_DISK) $(PYTEST) -n 2 -m "not torch" --hypothesis-profile "more examples" --continue-from=$(RECORD)
 	mv $(RECORD) $(RECORD).complete
 
@@ -97,9 +98,9 @@ chromium:
 
 # conda-forge has no squid, so these come from the system's packages.
 system-programs:
-	@for name in squid security_file_certgen socat ip openssl nginx Rscript; do \
+	@for name in squid security_file_certgen socat ip openssl nginx; do \
 		PATH="$$PATH:/usr/sbin:/usr/lib/squid" command -v $$name > /dev/null || { \
-		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl nginx r-cran-reticulate r-cran-survival"; exit 1; }; done
+		echo "$$name is missing; on Debian: apt-get install squid-openssl socat iproute2 openssl nginx"; exit 1; }; done
 
 # Image networks against timm, with the published weights. PyTorch and torchvision take about 5 GB.
 test-timm: $(VENV)/timm/installed
@@ -276,7 +277,7 @@ $(VENV)/timm/installed: pyproject.toml | $(VENV)/ready
 	@touch $@
 
 # What the tests run, and what looks at the pages: programs from conda-forge.
-$(PROGRAMS) $(BROWSER): $(VENV)/%/installed: requirements/%.txt $(VENV)/installed-test
+$(PROGRAMS) $(BROWSER) $(R): $(VENV)/%/installed: requirements/%.txt $(VENV)/installed-test
 	rm -rf $(@D)
 	$(BIN)/python scripts/install_programs.py $< $(@D)
 	@touch $@

@@ -29,6 +29,11 @@ if "rpycall" in sys.modules and hasattr(sys.modules["__main__"], "r"):
     # and cannot convert a column of text back.
     import_module("pandas").set_option("future.infer_string", False)
     sys.modules["__main__"].r["invisible(options(reticulate.pandas_use_nullable_dtypes = TRUE))"]
+    sys.modules["__main__"].r[
+        "if (packageVersion('reticulate') < '1.45') message('ledgerfed needs reticulate 1.45 or newer, and "
+        "this is ', packageVersion('reticulate'), ', which may turn a logical NA into FALSE and fail to "
+        "convert results. Upgrade it with install.packages().')"
+    ]
 
 _HOME = {
     "AuditReport": "audit.AuditReport",

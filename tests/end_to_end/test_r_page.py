@@ -1,6 +1,5 @@
-"""docs/how-to/r.md: from a data frame to real nodes and back. It needs R with reticulate and survival."""
+"""docs/how-to/r.md: from a data frame to real nodes and back. `make test-all` installs R."""
 
-import os
 import re
 import sys
 from pathlib import Path
@@ -11,7 +10,7 @@ from support.harness.command_line import run_in_shell, until_said
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
 PAGE = Path(__file__).parents[2] / "docs" / "how-to" / "r.md"
-RSCRIPT = f"RETICULATE_PYTHON={sys.executable} {os.environ.get('RSCRIPT', 'Rscript')}"
+RSCRIPT = f"RETICULATE_PYTHON={sys.executable} {Path(sys.prefix, 'r', 'bin', 'Rscript')}"
 SIMULATE, PROPOSE, APPROVE, RESULTS = re.findall(r"(?ms)^```r\n(.*?)^```$", PAGE.read_text("utf-8"))
 AT_A_SITE = 'lf <- reticulate::import("ledgerfed"); own <- readRDS("own.rds")\n'
 KEEP = """
@@ -59,3 +58,11 @@ def test_the_page_gives_on_real_nodes_what_it_simulates(tmp_path):
 def test_no_na_becomes_a_value(tmp_path):
     (tmp_path / "missing.R").write_text(MISSING)
     assert "R's NA in the column 'i' has arrived as" in run_in_shell(f"{RSCRIPT} missing.R", tmp_path).err
+
+
+@pytest.mark.parametrize(("version", "is_old"), [("1.28", True), ("1.45.0", False)])
+def test_an_old_reticulate_is_named(tmp_path, version, is_old):
+    posing = f'packageVersion <- function(name) package_version("{version}")'
+    (tmp_path / "old.R").write_text(f'{posing}\nlf <- reticulate::import("ledgerfed")\n')
+    ended = run_in_shell(f"{RSCRIPT} old.R", tmp_path)
+    assert (ended.code, f"reticulate 1.45 or newer, and this is {version}," in ended.err) == (0, is_old)
