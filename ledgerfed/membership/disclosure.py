@@ -18,8 +18,8 @@ from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.versions import rules_of
 
 PRICE_OF_HIDING: Final = (
-    "until there are several sums, forecasts gain less than from open updates; on weekly influenza their "
-    "error was up to 13 % larger"
+    "until there are several sums, forecasts gain less than from open updates; on weekly influenza a "
+    "member's error was up to 12 % larger"
 )
 """From docs/measurements/secure-aggregation.md."""
 
