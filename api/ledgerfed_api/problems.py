@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import logging
-import re
 import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -18,14 +17,13 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.responses import Response
 from pydantic import BaseModel, ConfigDict, Field
 from starlette.exceptions import HTTPException
+from starlette.routing import compile_path
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed_api.below_path import top_of
-from ledgerfed_api.sign_ins import PATH as SIGN_IN
 
 MEDIA_TYPE = "application/problem+json"
 _log = logging.getLogger(__name__)
-_POSTED = re.compile(r"/v1/(risks|drafts|studies)$|(?<!/v1)/studies/[^/]+$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +65,7 @@ CATALOGUE: Mapping[str, Kind] = {
     "provider": Kind(502, "The site's sign-in service has failed", "Try again, or tell your site's IT."),
     "busy": Kind(503, "The server is computing for other requests", "Try again later."),
     "conflict": Kind(409, "Two statements that cannot both stand", "See detail."),
-    "method-not-allowed": Kind(405, "This resource is only read", "Use GET."),
+    "method-not-allowed": Kind(405, "This resource has no such method", "The header Allow has its methods."),
     "too-large": Kind(413, "The request is too large", "Send fewer cases at a time."),
     "verification-failed": Kind(
         500,
@@ -217,7 +215,7 @@ def _answer(request: Request, error: Exception) -> Response:
             return problem(request, "invalid-request", "the request is malformed", _fields(error.errors()))
         case HTTPException(status_code=HTTPStatus.METHOD_NOT_ALLOWED):
             refusal = problem(request, "method-not-allowed", f"{request.method} is not allowed here")
-            refusal.headers["Allow"] = _methods_of(request.url.path)
+            refusal.headers["Allow"] = _methods_of(request)
             return refusal
         case HTTPException():
             return problem(request, "not-found", f"there is nothing at {request.url.path}")
@@ -231,12 +229,13 @@ def _answer(request: Request, error: Exception) -> Response:
             return problem(request, "internal", "an unexpected error; nothing was changed")
 
 
-def _methods_of(path: str) -> str:
-    if path == SIGN_IN:
-        return "GET, POST, DELETE"
-    if re.search(r"/v1/drafts/[^/]+$", path):
-        return "GET, DELETE"
-    return "GET, POST" if _POSTED.search(path) else "GET"
+def _methods_of(request: Request) -> str:
+    """Return the methods that the API's description has for a path; what it leaves out is only read."""
+    path = request.scope["path"].removeprefix(request.scope.get("root_path", ""))
+    for template, operations in request.app.openapi()["paths"].items():
+        if compile_path(template)[0].match(path):
+            return ", ".join(operations).upper()
+    return "GET"
 
 
 def _fields(errors: Any) -> list[FieldProblem]:

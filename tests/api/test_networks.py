@@ -32,6 +32,7 @@ NOT_HERE = {
     **dict.fromkeys(("forecasts", "risks"), "certified weights"),
     **dict.fromkeys(("table1", "table1.csv"), "no table"),
     "sums": "open",
+    **dict.fromkeys(("provider", "signed-in"), "no provider"),
     "report.html": "follows the chain",
 }
 """What a network federation's server answers with 404, by the end of the path, and a word of the reason."""
@@ -88,12 +89,14 @@ def test_every_route_answers_for_a_network_or_says_why_not(lab):
         known["name"] = "page.css" if "static" in path else lab.walk.config.name
         asked = path.format(**known, ending="csv" if "/audit/" in path else "html")
         end = asked.rpartition("/")[2]
-        for method in methods:
+        for method, operation in methods.items():
             body = EXAMPLE if method == "post" else None
             answer = lab.home.request(method, asked + QUERIES.get(end, "") * ("proofs" in path), json=body)
             reason = "no models" if path == "/v1/forecasts/models" else NOT_HERE.get(end)
             if method != "get" and path in ("/studies/{name}", "/sign-in"):
                 reason = "only this server's own page"
+            if operation["tags"] == ["site"]:
+                reason = "no site.toml"
             is_there = reason is None or path == "/risks"  # that page says why it has no list
             assert answer.status_code == (200 if is_there else 404), (asked, answer.text)
             assert reason is None or reason in answer.text, (asked, answer.text)

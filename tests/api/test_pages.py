@@ -207,10 +207,9 @@ def test_every_link_leads_somewhere_and_nothing_comes_from_elsewhere(show, serve
 def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_asked(show, served):
     text = str(show("/docs"))
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
-        if operations["get"]["tags"] != ["dashboard"]:
-            assert (path in text) == (
-                operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"], ["studies"])
-            )
+        (tag,) = next(iter(operations.values()))["tags"]
+        if tag != "dashboard":
+            assert (path in text) == (tag not in ("risk", "sums", "networks", "studies", "site")), path
     assert re.search(r"verdict : \w[^(]+\(admitted, rejected, missing, not-drawn, absent, refused\)", text)
 
 

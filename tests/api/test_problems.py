@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
@@ -70,6 +72,12 @@ def test_nothing_can_be_written(served, method: str) -> None:
     answer = getattr(served.client, method)(served.path + "/rounds")
     _is_problem(answer, 405, "method-not-allowed")
     assert answer.headers["allow"] == "GET"
+
+
+def test_allow_has_the_methods_that_the_description_has(served) -> None:
+    for path, operations in served.client.get("/openapi.json").json()["paths"].items():
+        answer = served.client.put(re.sub(r"\{\w+\}", "1", path))
+        assert {*answer.headers["allow"].lower().split(", ")} == {*operations}, path
 
 
 def test_a_database_that_went_away_is_a_503_problem(serve) -> None:
