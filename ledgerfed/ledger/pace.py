@@ -8,6 +8,8 @@ from typing import Final
 LONGEST_PAUSE: Final = 10.0
 """Seconds: a chain that is away is noticed so soon, however slow its blocks are."""
 _SIGHTINGS: Final = 5
+_LAG: Final = 8
+"""A head that is up to so many blocks too low is from a provider's node that lags, not from a new chain."""
 
 
 class Pace:
@@ -24,7 +26,7 @@ class Pace:
     def saw(self, head: int, now: float) -> None:
         """Note a poll, and the number of the newest block that it found."""
         self._polled = now
-        if self._heads and head < self._heads[-1][0]:
+        if self._heads and head < self._heads[-1][0] - _LAG:
             self._heads.clear()
         if not self._heads or head > self._heads[-1][0]:
             self._heads.append((head, now))

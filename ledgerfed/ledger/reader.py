@@ -133,9 +133,9 @@ class LedgerReader:
         """That of its `JsonRpc`."""
         return self._rpc.kept_blocks
 
-    def watch(self, seen: int, due: int, wake: Callable[[], None]) -> bool:
+    def watch(self, seen: int, due: int, wake: Callable[[], None], *, is_idle: bool = False) -> bool:
         """Do as its `JsonRpc`."""
-        return self._rpc.watch(seen, due, wake)
+        return self._rpc.watch(seen, due, wake, is_idle=is_idle)
 
     def head(self) -> BlockHeader:
         """Return the header of the newest block."""

@@ -140,8 +140,8 @@ class SharedRpc(JsonRpc):
         if self._feed is not None:
             self._feed.close()
 
-    def watch(self, seen: int, due: int, wake: Callable[[], None]) -> bool:
-        return self._feed is not None and self._feed.watch(seen, due, wake)
+    def watch(self, seen: int, due: int, wake: Callable[[], None], *, is_idle: bool = False) -> bool:
+        return self._feed is not None and self._feed.watch(seen, due, wake, is_idle=is_idle)
 
     def _take(self, block: _Block) -> None:
         self._keep(block)

@@ -1,6 +1,6 @@
 """An idle reader looks about once a block, and is never more than a block and a pause behind."""
 
-from itertools import pairwise
+from itertools import cycle, pairwise
 
 import pytest
 
@@ -22,6 +22,11 @@ def test_a_reader_looks_little_more_than_once_a_block(block_time, shortest):
     times = _looks(Pace(shortest), lambda now: int(now / block_time), 0.3, 100 * block_time)
     assert len(times) <= 170
     assert max(b - a for a, b in pairwise(times)) <= max(1.01 * shortest, 2.1 * block_time)
+
+
+def test_a_provider_whose_nodes_lag_is_asked_no_more_often():
+    lags = cycle([0] * 6 + [2])
+    assert len(_looks(Pace(0.3), lambda now: int(now) - next(lags), 10, 110)) <= 120
 
 
 def test_a_chain_without_blocks_is_still_asked():

@@ -72,8 +72,11 @@ class StepSchedule:
             self._seen, self._seen_at = happened, self._stepped
         has_got_on = view.block != self._woken_after  # else the same block would wake it over and over
         self._watched, self._woken_after, ports = view.block, -1, agent.node.ports
-        self.is_watching = has_got_on and ports.ledger.watch(view.block, self._due_block(), self._wake)
-        ports.transport.let_repeats_wait(agent.index, wait=self.is_watching and self._is_in_round())
+        is_in_round = self._is_in_round()
+        self.is_watching = has_got_on and ports.ledger.watch(
+            view.block, self._due_block(), self._wake, is_idle=not is_in_round
+        )
+        ports.transport.let_repeats_wait(agent.index, wait=self.is_watching and is_in_round)
 
     looked = record_step
     """Its name in the release 55f9e6c."""
