@@ -15,7 +15,6 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.node.runtime.storage.directory import founded, own_signer, require_founded, require_home
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
-from ledgerfed.store.site_setup import read_setup
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(
@@ -92,6 +91,7 @@ def reader(
     from ledgerfed_api.readers import ROOT_ONLY, Role, admit, dismiss
 
     from ledgerfed.node.runtime.storage.member_record import remembered
+    from ledgerfed.store.site_setup import read_setup
     from ledgerfed.store.study_folders import consortium_home
 
     if founded(directory) is None:
@@ -160,6 +160,8 @@ def link(
     Example: ledgerfed key link --url https://node.example:8443  # Behind a proxy
     """
     from ledgerfed_api.sign_ins import LINK_SECONDS, PATH, SESSION_SECONDS, issue_link, revoke_all
+
+    from ledgerfed.store.site_setup import read_setup
 
     require_founded(directory)
     if revoke:

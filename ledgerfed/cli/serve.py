@@ -24,7 +24,6 @@ from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
-from ledgerfed.store.site_setup import SiteSetup, host_and_port, read_setup
 
 if TYPE_CHECKING:
     from fastapi import FastAPI
@@ -35,6 +34,7 @@ if TYPE_CHECKING:
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.node.runtime.storage.indexing import Indexing
     from ledgerfed.store import Store
+    from ledgerfed.store.site_setup import SiteSetup
 
 PORT = 8080
 LAST_PORT: Final = "page.port"
@@ -144,6 +144,7 @@ def _listen_again(kept: Path, asked: int | None = None) -> socket.socket:
 
 
 def _listener_of(directory: Path, setup: SiteSetup | None, port: int | None) -> socket.socket:
+    from ledgerfed.store.site_setup import host_and_port
     from ledgerfed.transport.web_server import listen
 
     if setup is None or not setup.listen:
@@ -183,6 +184,7 @@ def silent_page(
     The server begins when somebody first asks for the page, so it costs nothing where nobody does.
     """
     from ledgerfed.node.runtime.studies.mail import mailing
+    from ledgerfed.store.site_setup import read_setup
 
     settings, setup = _settings(directory), read_setup(directory)
     listener, tls = _listener_of(directory, setup, port), _tls_of(setup)

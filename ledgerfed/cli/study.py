@@ -19,7 +19,6 @@ from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.study_text import NOT_TOLD, list_lines
 from ledgerfed.errors import ConfigurationError, without_secrets
 from ledgerfed.sdk.keywords import ApproveKeywords, ColumnKeywords, OfPropose
-from ledgerfed.store.site_record import acting
 
 study_app = typer.Typer(no_args_is_help=True, help="Propose a consortium's studies, and answer proposals.")
 Name = Annotated[str, typer.Argument(help="The study's name, as `ledgerfed study list` has it.")]
@@ -68,6 +67,7 @@ def study_propose(
     """
     from ledgerfed.sdk.studies import draft, propose
     from ledgerfed.sdk.succession import superseded, way_in
+    from ledgerfed.store.site_record import acting
 
     tell = TerminalReporter(as_json=False)
     if write is None and not dry_run:
@@ -172,6 +172,7 @@ def study_approve(
     from ledgerfed.sdk.studies import contribution_of
     from ledgerfed.sdk.study_view import study_view
     from ledgerfed.sdk.succession import superseded
+    from ledgerfed.store.site_record import acting
 
     if table and data:
         raise ConfigurationError("name your table once: after the study's name, or with --data")

@@ -26,7 +26,7 @@ def test_the_study_is_hidden_verified_and_told_again_from_its_bundle(tmp_path: P
     written = bundle.stat().st_mtime_ns
     again = called(*command)
     assert (again.code, bundle.stat().st_mtime_ns) == (0, written)
-    assert "312 rows, 169 events" in again.out
+    assert "312 rows from 4 of 4 sites, 169 events" in again.out
     assert f"serve --dir {workspace}" in again.out
     bundle.write_bytes(bundle.read_bytes()[:-100])
     damaged = called(*command, "--json")

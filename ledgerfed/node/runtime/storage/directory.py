@@ -17,7 +17,6 @@ from zlib import crc32
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import replace_file, sync_directory, write_whole
-from ledgerfed.store.wakeups import notify
 from ledgerfed.transport import Links
 from ledgerfed.transport.peer import peer_url
 
@@ -280,6 +279,8 @@ def read_record(path: Path) -> dict[str, Any]:
 
 def remember(home: Path, startup: Startup) -> None:
     """Keep what a partner's node is started with, so that `ledgerfed up` starts it again."""
+    from ledgerfed.store.wakeups import notify  # the store's package loads SQLAlchemy, and `--help` must not
+
     write_record(home / JOINED, startup)
     notify(home)
 
