@@ -145,4 +145,4 @@ def test_both_verifiers_accept_the_bundle_without_pytorch_and_the_report_names_t
     assert "agreed sizes: member 0 360; member 1 360; member 2 360; member 3 360" in first
     assert re.search(r"^PASS ", second, re.MULTILINE)
     assert not re.search(r"^FAIL", second, re.MULTILINE)
-    assert re.search(r"no reputation.*: west \(\d+\)", (folder / "digits.html").read_text("utf-8"))
+    assert "west earned no weight and no reputation" in (folder / "digits.html").read_text("utf-8")
