@@ -37,6 +37,13 @@ pytestmark = pytest.mark.integration
 
 FITTED = 1e-4
 """A member's own models are fitted anew, in floats."""
+REWORDED = (
+    "the setting 'variables' does not name; by default it omits what at the founder is empty, free text, or "
+    "a category of too few units",
+    "the model does not use. By default, the setting 'variables' omits a column that is empty, free text or "
+    "a rare category at the proposer",
+)
+"""A note as releases had it, and as it is today."""
 
 
 EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274
@@ -167,4 +174,4 @@ def test_the_api_answers_as_it_did_and_knows_its_reader(tmp_path, stored, port):
         assert found["risks"][key]
         del said["served"]["risks"][key]
     moved = json.dumps(said["served"]).replace(f"{stored.made_in}/", f"{tmp_path}/")  # notes name files
-    require_same(found, json.loads(moved), FITTED)
+    require_same(found, json.loads(moved.replace(*REWORDED)), FITTED)
