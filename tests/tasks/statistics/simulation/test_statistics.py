@@ -164,7 +164,8 @@ def test_plots_show_the_figures_and_take_no_name_for_mathematics(tmp_path):
     curves, fit = study.kaplan_meier("time", "dead", "arm"), study.cox("time ~ age + arm", "dead")
     chart, at_risk = curves.plot(tmp_path / "curves.svg").axes
     assert [text.get_text() for text in chart.get_legend().get_texts()] == [r"$\no$", "_b"]
-    assert chart.lines[1].get_ydata()[1:].tolist() == curves.survival_function["_b"].dropna().tolist()
+    steps = chart.lines[1].get_ydata()[2::2]  # each step has two corners
+    assert steps.tolist() == curves.survival_function["_b"].dropna().tolist()
     assert at_risk.texts[0].get_text() == str((ROWS.arm == "control").sum())
     forest = fit.plot(tmp_path / "forest.svg").axes[0]
     assert forest.lines[-1].get_xdata() == pytest.approx(np.exp(fit.params).to_numpy())
