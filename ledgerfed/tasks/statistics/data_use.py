@@ -9,8 +9,8 @@ from ledgerfed.tasks.statistics.settings import analysis_in_words
 
 def data_use(plan: AnalysisPlan) -> DataUse:
     """Return the codebook's columns, and the analyses."""
-    joins = "" if plan.has_flags else "; ids and visits also join a patient's rows"
-    table = f"all rows of one table (its ids stay here, in this site's record of patients{joins})"
+    joins = "" if plan.has_flags else ", and with its visits to join a patient's rows"
+    table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
     return DataUse(
         reads=(
             Read(table, tuple(variable.name for variable in plan.variables if variable.expression is None)),
