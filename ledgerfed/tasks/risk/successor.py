@@ -123,7 +123,7 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
         "shape": "linear, and the size of deviations" if _bends(basis) else "linear",
         **({"regime": regime_in_words(basis.points)} if basis.points else {}),
         **({"interactions": _rules_in_words(basis)} if basis.rules else {}),
-        "cut": f"at {basis.limit} standard deviations from the mean" if basis.limit else "nowhere",
+        "cut": f"at {basis.limit} scales from the centre" if basis.limit else "nowhere",
         "ranges" if basis.has_ranges else "units": "; ".join(units),
     }
 
