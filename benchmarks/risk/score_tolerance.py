@@ -80,6 +80,10 @@ def in_pure_python(second: dict[str, Any], given: ScoreInputs) -> tuple[int, ...
         np.diag(penalty_matrix(given.basis, np.array(given.ridge) / ONE)).tolist(),
         given.design_effect / ONE,
         given.trusted,
+        full=[weight / ONE for weight in given.full],
+        caps=[cap / ONE for cap in given.caps],
+        tiny={k for k, is_tiny in enumerate(given.tiny) if is_tiny},
+        spared={k for k, is_bridging in enumerate(given.bridging) if is_bridging},
     )
     by_author = dict(zip(given.authors, found, strict=True))
     return tuple(by_author.get(index, other) for index, other in enumerate(given.unscored))
