@@ -1,6 +1,7 @@
 """Measures risk models on real sound beside MFCC features: python -m benchmarks.risk.audio FOLDER.
 
-Each class in turn is the event. The folder holds these files; the labels are their publishers' work.
+Each class in turn is the event. The pooled models need scikit-learn, which no locked environment has.
+The folder holds these files; the labels are their publishers' work.
 
 digits: `fsdd/recordings/`
     Ten spoken digits at 8 kHz: the Free Spoken Digit Dataset (CC BY-SA 4.0), from
