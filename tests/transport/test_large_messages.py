@@ -18,7 +18,7 @@ from support.harness.waiting import PATIENCE, until
 from support.transport.narrow_line import narrow_line
 
 from ledgerfed.transport import MAX_MESSAGE_BYTES
-from ledgerfed.transport.wire import Plan, Wire
+from ledgerfed.transport.wire import SLOW_SECONDS, Plan, Wire
 from ledgerfed.transport.zenoh_threads import NET_THREADS
 
 pytestmark = pytest.mark.integration
@@ -28,10 +28,10 @@ import sys
 from ledgerfed.transport import wire
 
 wire.STUCK_SECONDS = wire.PAUSE_SECONDS = 60.0  # the line's threads may starve on a busy machine
-wire._SETTINGS["transport/link/tx/queue/congestion_control/block/wait_before_close"] = 60_000_000
+wire._TIME_OUTS["transport/link/tx/queue/congestion_control/block/wait_before_close"] = int(sys.argv[1])
 unanswered = []
 node = wire.Wire({ROOT!r}, 1, unanswered.append)
-node.follow(wire.Plan(None, tuple(sys.argv[1:])))
+node.follow(wire.Plan(None, tuple(sys.argv[2:])))
 for size in sys.stdin:
     node.put(bytes(int(size)), b"")
 """
@@ -51,13 +51,14 @@ def neighbour(stack, index):
 
 
 @pytest.fixture
-def sending():
-    """A node that has dialled two neighbours, and is sending its largest message to the `slow` one."""
+def sending(seconds):
+    """A node with two neighbours, which has `seconds` to send its largest message to the `slow` one."""
     line = SimpleNamespace(rest=0.0, ended=threading.Event())
     with ExitStack() as stack:
         slow, other = neighbour(stack, 0), neighbour(stack, 2)
         ports = stack.enter_context(narrow_line(slow.port, line)), other.port
-        command = sys.executable, "-c", NODE, *(f"tcp://127.0.0.1:{port}" for port in ports)
+        urls = (f"tcp://127.0.0.1:{port}" for port in ports)
+        command = sys.executable, "-c", NODE, str(int(1_000_000 * seconds)), *urls
         bare = {name: value for name, value in os.environ.items() if name != "ZENOH_RUNTIME"}
         node = stack.enter_context(started(command, stdin=subprocess.PIPE, bufsize=0, env=bare))
         until(lambda: node.stdin.write(b"0\n") and slow.heard and other.heard, needs=[node], pause=0.1)
@@ -68,6 +69,7 @@ def sending():
 
 
 @pytest.mark.ci
+@pytest.mark.parametrize("seconds", [60])
 @pytest.mark.parametrize("requests", [1, NET_THREADS - 2])
 def test_a_large_message_crosses_a_slow_link_while_requests_time_out(sending, requests):
     slow, other = sending.slow, sending.other
@@ -78,6 +80,7 @@ def test_a_large_message_crosses_a_slow_link_while_requests_time_out(sending, re
 
 
 @pytest.mark.ci
+@pytest.mark.parametrize("seconds", [SLOW_SECONDS])
 def test_a_neighbour_that_hangs_up_during_a_large_message_costs_no_other_link(sending):
     """It stops sending, which ends the link, and takes nothing more."""
     sending.line.rest = PATIENCE

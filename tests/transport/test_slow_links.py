@@ -28,7 +28,7 @@ SHARD = 786_433
 @pytest.fixture
 def link(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
     """A `sender` linked to a node that has `heard` the sizes of messages; no lease ends the link."""
-    monkeypatch.setitem(wire._SETTINGS, "transport/link/tx/lease", int(2000 * PATIENCE))
+    monkeypatch.setitem(wire._TIME_OUTS, "transport/link/tx/lease", int(2000 * PATIENCE))
     line, port = SimpleNamespace(rest=0.0, ended=threading.Event(), heard=[]), reserved_port()
     with ExitStack() as stack:
         far = stack.enter_context(closing(Wire(ROOT, 0, lambda one: line.heard.append(len(one.payload)))))
@@ -62,9 +62,9 @@ def star(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
 
     Nothing but the watch for stalls ends a link, and that only if the link holds up others.
     """
-    monkeypatch.setitem(wire._SETTINGS, "transport/link/tx/lease", int(4000 * PATIENCE))
+    monkeypatch.setitem(wire._TIME_OUTS, "transport/link/tx/lease", int(4000 * PATIENCE))
     closing_after = "transport/link/tx/queue/congestion_control/block/wait_before_close"
-    monkeypatch.setitem(wire._SETTINGS, closing_after, int(4_000_000 * PATIENCE))
+    monkeypatch.setitem(wire._TIME_OUTS, closing_after, int(4_000_000 * PATIENCE))
     monkeypatch.setattr(wire, "PAUSE_SECONDS", 4 * PATIENCE, raising=False)
     made, port = SimpleNamespace(rest=0.0, ended=threading.Event(), heard=[], greeted=[]), reserved_port()
 

@@ -48,7 +48,7 @@ def patient_members(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let members wait for answers and slow neighbours as long as they may: this machine may be busy."""
     monkeypatch.setattr(peer_tracker, "QUICK_SECONDS", PATIENCE)
     key = "transport/link/tx/queue/congestion_control/block/wait_before_close"
-    monkeypatch.setitem(wire._SETTINGS, key, int(1_000_000 * PATIENCE))
+    monkeypatch.setitem(wire._TIME_OUTS, key, int(1_000_000 * PATIENCE))
 
 
 class Town:

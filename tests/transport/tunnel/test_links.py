@@ -31,7 +31,7 @@ def plan(index, trusted, dial=()):
 @pytest.fixture
 def link(monkeypatch):
     """A `sender` linked to the port of a node `far`, which has `heard` sizes; no lease ends the link."""
-    monkeypatch.setitem(wire._SETTINGS, "transport/link/tx/lease", int(2000 * PATIENCE))
+    monkeypatch.setitem(wire._TIME_OUTS, "transport/link/tx/lease", int(2000 * PATIENCE))
     line, port = SimpleNamespace(rest=0.0, ended=threading.Event(), heard=[]), reserved_port()
     with ExitStack() as stack:
         settings = FrontSettings(bind=f"127.0.0.1:{port}", host="north.example")
