@@ -23,7 +23,8 @@ READERS := $(VENV)/readers
 TORCH := $(VENV)/torch
 FLOWER := $(VENV)/flower
 EXAMPLES := $(VENV)/flower-examples
-WITH_TORCH := LEDGERFED_FLOWER_PYTHON=$(abspath $(FLOWER)/bin/python) $(TORCH)/bin/python
+# The checkout comes first, since a dependency there installs a package named `benchmarks` too.
+WITH_TORCH := PYTHONPATH=.:tests LEDGERFED_FLOWER_PYTHON=$(abspath $(FLOWER)/bin/python) $(TORCH)/bin/python
 # Three workers for two cores, since one often waits for a server; a file's tests stay together, since they
 # share chains and databases.
 PYTEST := $(BIN)/pytest -n 3 --dist loadfile --no-loadscope-reorder --durations 10 --durations-min 1

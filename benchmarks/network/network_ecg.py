@@ -1,6 +1,6 @@
 """The built-in Transformer on ECG waveforms, through the public API with default settings.
 
-    python benchmarks/network/network_ecg.py MIT-BIH [--seeds 0 1 2] [--cache FOLDER]
+    make bench-network BENCH=ecg ARGS="MIT-BIH [--seeds 0 1 2] [--cache FOLDER]"
 
 The cases and deals are those of risk_media.py: a seed deals three patients each to ten members, and every
 model is tested on the beats of the 13 others. Figures are means over the members.
