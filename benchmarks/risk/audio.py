@@ -73,8 +73,11 @@ def pooled(X: Floats, y: Floats, is_test: pd.Series) -> float:
     return auroc(y[is_test], model.fit(X[~is_test], y[~is_test]).decision_function(X[is_test]))
 
 
-def measured(clips: pd.DataFrame, cache: Path, modes: Sequence[str]) -> Iterator[dict[str, float]]:
+def measured(
+    clips: pd.DataFrame, cache: Path, modes: Sequence[str], mfcc: int | None = None
+) -> Iterator[dict[str, float]]:
     """Yield for each class the AUROC of the global model in these privacy modes, and of pooled fits."""
+    encoders = None if mfcc is None else {"sound": {"mfcc": mfcc}}
     clips = clips.assign(unique_id=clips.index)
     reference, is_test = np.array([*map(reference_mfcc, clips.path)]), clips.is_test
     sound, own = {"sound": clips[["unique_id", "path"]]}, None
@@ -82,7 +85,7 @@ def measured(clips: pd.DataFrame, cache: Path, modes: Sequence[str]) -> Iterator
         y, row = (clips.kind == kind).to_numpy(float), {}
         outcomes = clips[["unique_id", "member"]].assign(y=y)[~is_test]
         for mode in modes:
-            fed = lf.simulate_risk(outcomes, sound, privacy=mode, cache=cache)
+            fed = lf.simulate_risk(outcomes, sound, privacy=mode, encoders=encoders, cache=cache)
             row[mode] = auroc(y[is_test], fed.predict(clips[["unique_id"]][is_test]).risk.to_numpy())
         if own is None:
             own = fed.features(clips[["unique_id"]]).filter(like="channel").to_numpy(float)
@@ -95,10 +98,12 @@ def main() -> None:
     parser.add_argument("folder", type=Path)
     parser.add_argument("--sets", nargs="+", choices=SETS, default=[*SETS])
     parser.add_argument("--privacy", nargs="+", default=["open", "secure-sum"])
+    parser.add_argument("--mfcc", type=int, help="the encoder's number of MFCCs, in place of its default")
     asked = parser.parse_args()
     warnings.simplefilter("ignore", UserWarning)
     for name in asked.sets:
-        rows = measured(SETS[name](asked.folder.resolve()), asked.folder / "encodings", asked.privacy)
+        clips = SETS[name](asked.folder.resolve())
+        rows = measured(clips, asked.folder / "encodings", asked.privacy, asked.mfcc)
         sys.stdout.write(f"{name}\n{pd.DataFrame(rows).agg(['mean', 'min']).round(3)}\n")
 
 
