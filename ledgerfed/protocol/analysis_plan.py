@@ -35,7 +35,7 @@ from ledgerfed.protocol.fit_methods import (
     Methods,
     Spline,
 )
-from ledgerfed.protocol.versions import RULES, RULES_9
+from ledgerfed.protocol.versions import RULES, RULES_9, Rules, plan_rules
 
 MILLION: Final = 1_000_000
 LARGEST: Final = 10**36
@@ -399,7 +399,8 @@ class AnalysisPlan(Sparse, Document):
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
-        if not 1 <= len(self.analyses) <= (most := MAX_ANALYSES_8 if self.rules is None else MAX_ANALYSES):
+        most = MAX_ANALYSES if self.rule_set.takes_turns else MAX_ANALYSES_8
+        if not 1 <= len(self.analyses) <= most:
             raise InvalidValueError(f"a plan has 1 to {most} analyses, got {len(self.analyses)}")
         if self.cluster_col is not None and (
             self.id_col or self.visit_col or self.visit or not self.cluster_col
@@ -408,7 +409,7 @@ class AnalysisPlan(Sparse, Document):
                 "cluster_col names the patients' ids and keeps their rows apart, so it goes with none of "
                 "id_col, visit_col and visit; leave those out"
             )
-        if self.rules is None and self._needs_rules_9():
+        if self._uses_extended_methods() and not self.rule_set.has_extended_methods:
             raise InvalidValueError("a plan of an earlier release has none of the methods of rules 9")
         _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
@@ -435,7 +436,7 @@ class AnalysisPlan(Sparse, Document):
         if self.has_flags and not self._is_of_rules_7():
             raise InvalidValueError("a plan with flags has none of the methods of rules 8; set round_to")
 
-    def _needs_rules_9(self) -> bool:
+    def _uses_extended_methods(self) -> bool:
         fits = [*self.regressions, *filter(None, (fit.propensity for fit in self.regressions))]
         of_fits = (
             one.categories or one.splines or one.methods.competing or one.methods.by_patient for one in fits
@@ -448,6 +449,11 @@ class AnalysisPlan(Sparse, Document):
         is_fine = any(len(one.edges) > TIME_BINS + 1 for one in self.curves)
         is_fine |= not all(fit.slopes for fit in self.regressions)
         return not (is_fine or any(one.chosen() for one in records))
+
+    @property
+    def rule_set(self) -> Rules:
+        """How the plan is read, computed and released, as far as releases differ."""
+        return plan_rules(self.rules)
 
     @property
     def has_flags(self) -> bool:

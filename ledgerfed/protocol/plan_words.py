@@ -79,7 +79,7 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "how many events at each time of a life table are competing ones"
     if any(curves.is_weighted for curves in plan.curves):
         yield "the sums of the weights, and of their squares, at each time of a life table"
-    if plan.rules is not None and any(
+    if plan.rule_set.searches_quartiles and any(
         one.is_numeric for table in plan.describe for one in plan.described(table)
     ):
         yield "ever finer counts around each quartile, until its first digits are known"
@@ -89,7 +89,7 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "observed and expected events by group, for the log-rank test stratified by member"
     if any(fit.family != COX and fit.methods.site_effects is None for fit in plan.regressions):
         yield "derivatives with this site's own intercept, to compare a fit with that within sites"
-    if plan.regressions and plan.rules is not None and plan.min_cell > 1:
+    if plan.regressions and plan.rule_set.counts_cross_cells and plan.min_cell > 1:
         yield "the rows and events in each pair of a model's two-valued terms, to find small cells"
     if any(one.heterogeneity or one.cov_type == CLUSTER for one in methods):
         yield "squares of this site's own estimate or gradient, for heterogeneity and errors by site"

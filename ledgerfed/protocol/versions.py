@@ -102,6 +102,20 @@ class Rules:
     `spares_major_sites`: a member with over a third of a network's examples is not damped for being unlike
     the others; otherwise centered clipping and gate V7 count members, whatever their sizes.
     `has_fewer_exceptions`: gates V7 and V8 of a network lack two exceptions (`consensus.vector.harm`).
+
+    Statistics differ in these:
+    - `takes_turns`: analyses that do not fit into one sum wait, so a plan may have more of them;
+    - `has_extended_methods`: a plan may have splines, competing events, weighted curves and a `cluster_col`;
+    - `counts_sites`: Table 1 and curves count their sites and patients;
+    - `searches_quartiles`: further sums find all quartiles; otherwise only those of scores are exact;
+    - `drops_terms`: a model stands without its terms that are not estimable; otherwise it fails;
+    - `counts_cross_cells`: a model counts the cells of its two-valued terms, and a release redacts the terms
+      of a small cell; otherwise it withholds the model;
+    - `evaluates_like_pandas`: in filters and derived columns, `&` and `|` bind as `and` and `or` do, what is
+      not finite is missing, and the error of a float moves no row across a limit;
+    - `reads_local_time`: a time with a zone counts as the clocks there show it; otherwise as in UTC;
+    - `shows_labels`: tables and figures call a column by its label and unit;
+    - `checks_units`: each site compares its own means with the pooled ones.
     """
 
     version: int
@@ -116,6 +130,16 @@ class Rules:
     fits_unlike_members: bool = False
     spares_major_sites: bool = False
     has_fewer_exceptions: bool = False
+    takes_turns: bool = False
+    has_extended_methods: bool = False
+    counts_sites: bool = False
+    searches_quartiles: bool = False
+    drops_terms: bool = False
+    counts_cross_cells: bool = False
+    evaluates_like_pandas: bool = False
+    reads_local_time: bool = False
+    shows_labels: bool = False
+    checks_units: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -142,9 +166,26 @@ RULES_8: Final = replace(
 )
 """They also allow statistics plans that have no flags (`AnalysisPlan.round_to`)."""
 RULES_9: Final = replace(
-    RULES_8, version=9, fits_unlike_members=True, spares_major_sites=True, has_fewer_exceptions=True
+    RULES_8,
+    version=9,
+    fits_unlike_members=True,
+    spares_major_sites=True,
+    has_fewer_exceptions=True,
+    takes_turns=True,
+    has_extended_methods=True,
+    counts_sites=True,
+    searches_quartiles=True,
+    drops_terms=True,
+    counts_cross_cells=True,
+    evaluates_like_pandas=True,
+    reads_local_time=True,
+    shows_labels=True,
+    checks_units=True,
 )
 """They also allow statistics plans that name them (`AnalysisPlan.rules`)."""
+_BY_VERSION: Final = {
+    rules.version: rules for rules in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9)
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,5 +229,9 @@ def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
     """Return the rules that decide a round under this configuration on this contract."""
     if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
         return RULES_1
-    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9
-    return {rules.version: rules for rules in later}[config.least_rules]
+    return _BY_VERSION[config.least_rules]
+
+
+def plan_rules(version: int | None) -> Rules:
+    """Return the rules of a statistics plan that names this version; before rules 9, a plan named none."""
+    return RULES_8 if version is None else _BY_VERSION[version]

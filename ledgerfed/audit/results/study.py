@@ -115,7 +115,7 @@ def shown_tables(config: FederationConfig, model: GlobalModel, names: Mapping[in
     found = [shown_table(one, table, plan, names) for one, table in zip(plan.analyses, tables, strict=True)]
     if plan.has_flags:
         return tuple(found)
-    if plan.rules is not None:
+    if plan.rule_set.counts_sites:
         found = [_among(one, sum(map(bool, progress_of(model).sizes))) for one in found]
     used = {one.name: one.table["rows"] for one in found if one.rows}
     return tuple(with_neighbours(one, used) for one in found)

@@ -38,11 +38,15 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
     for model, own in models:
         for cell in _small_cells(model, own, plan):
             return f"there are fewer {cell} than min_cell = {plan.min_cell}; merge levels, or drop the term"
-    if plan.rules is not None and fit.slopes and len(redacted_terms(fit, table, plan)) == len(fit.terms):
+    if (
+        plan.rule_set.counts_cross_cells
+        and fit.slopes
+        and len(redacted_terms(fit, table, plan)) == len(fit.terms)
+    ):
         return f"each term has a cell with fewer rows or events than min_cell = {plan.min_cell}; merge levels"
     if table["status"] == ROUGH:
         return f"a cell without events can be why {table['about']} has not converged; drop that term"
-    if plan.rules is None and _lacks_counts(fit, table, plan.min_cell):
+    if not plan.rule_set.counts_cross_cells and _lacks_counts(fit, table, plan.min_cell):
         return (
             "its plan has rules 8, which did not count the cells of two-valued numbers; run it as a new study"
         )
@@ -63,7 +67,7 @@ def cells_by_arm(propensity: Table) -> dict[int, list[int]]:
 def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int]:
     """Return the terms that a release leaves blank; with any, the intercept too."""
     found = {*reasons(table)}
-    if plan.rules is None or plan.min_cell <= 1:
+    if not plan.rule_set.counts_cross_cells or plan.min_cell <= 1:
         return found
     small = {name for name, rows in zip(fit.guards, table["cells"], strict=False) if rows < plan.min_cell}
     found |= {
@@ -92,7 +96,9 @@ def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int
 def _small_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield the small cells that withhold a whole model."""
     named = [*zip((*fit.guards, *fit.cross_table), table["cells"], strict=True)]
-    yield from (name for name, rows in named[: plan.rules and fit.outcome_guards] if rows < plan.min_cell)
+    if plan.rule_set.counts_cross_cells:
+        named = named[: fit.outcome_guards]
+    yield from (name for name, rows in named if rows < plan.min_cell)
     cross = table.get("cross", {"events": ()})
     if cross["events"] and cross["events"][0] < plan.min_cell:
         yield "events"

@@ -129,7 +129,7 @@ def _share_with_interval(shown: Shown, name: str, row: Record) -> str:
 def label_of(shown: Shown, column: str) -> str:
     """Return what a table or a figure calls a column: from rules 9 on, its label with its unit."""
     plan = shown.plan
-    return column if plan is None or plan.rules is None else column_label(plan.variable(column))
+    return column_label(plan.variable(column)) if plan is not None and plan.rule_set.shows_labels else column
 
 
 def labels_of(shown: Shown, *, short: bool = False) -> dict[str, str]:

@@ -33,7 +33,7 @@ from ledgerfed.data.tables.times import is_time
 from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import MILLION, Variable
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.levels import are_numbers, level_of, meanings, no_and_yes, number_of
 from ledgerfed.tasks.statistics.variables import written_range
 
@@ -64,7 +64,7 @@ class SiteColumn:
     variable: Variable
     is_event: bool = False
     doubt: str | None = None
-    rules: int | None = RULES_9.version
+    rules: int | None = RULES.version
 
 
 class OutsideError(InvalidValueError):
@@ -117,9 +117,7 @@ def holds_dates(cells: pd.Series) -> bool:
     return 2 * sum(map(is_time, spelled)) > len(spelled) and 2 * len(spelled) >= min(len(texts), 2)
 
 
-def read_days(
-    cells: pd.Series, place: str, rules: int | None = RULES_9.version
-) -> tuple[pd.Series, list[str]]:
+def read_days(cells: pd.Series, place: str, rules: int | None = RULES.version) -> tuple[pd.Series, list[str]]:
     """Return dates as days since 1970, NaN for none and for rare words; and notes.
 
     Raises:
@@ -142,11 +140,12 @@ def read_days(
         cells, said = _emptied(pd.Series(texts[codes], cells.index), codes, [*texts], ~dated, place)
     if cells.isna().all():
         return pd.Series(nan, cells.index), said
-    times = read_clock(cells, place, local=rules is not None)
+    is_local = plan_rules(rules).reads_local_time
+    times = read_clock(cells, place, local=is_local)
     if times.clock is not Clock.DATES:
         raise InvalidValueError(f"{place} mixes ways to write a date; write all such as 2026-01-31")
     if times.zoned:
-        said.append(f"{place}: {_IN_UTC if rules is None else _LOCAL}")
+        said.append(f"{place}: {_LOCAL if is_local else _IN_UTC}")
     return pd.Series(times.values / DAY, cells.index), [*said, *times.notes]
 
 

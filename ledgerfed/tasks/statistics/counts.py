@@ -61,13 +61,13 @@ def table_one(plan: AnalysisPlan, table: Describe, rows: Rows, numbers: Sequence
             sums += [[fsum(power[group == one]) for one in range(groups)] for power in (above, above**2)]
             off_grids += (
                 []
-                if plan.rules is not None
+                if plan.rule_set.searches_quartiles
                 else [
                     int((np.abs(values - np.rint(values * (MILLION / step)) * step / MILLION) > 0).sum())
                     for step in GRIDS
                 ]
             )
-    if plan.rules is not None:
+    if plan.rule_set.counts_sites:
         has_values = (int(not np.isnan(known.values[name]).all()) for name in table.columns)
         return [*sums, [*has_values, int(len(known) > 0), known.patients]]
     return sums if plan.has_flags or not off_grids else [*sums, off_grids]

@@ -58,7 +58,7 @@ class CurveRows:
     def life(self, numbers: Sequence[int]) -> Sums:
         """Return the answer to `life`."""
         followed, sizes = self.followed, [int(len(self.rows) > 0), self.rows.patients]
-        counts = [self.left_out, *sizes * (self.plan.rules is not None)]
+        counts = [self.left_out, *sizes] if self.plan.rule_set.counts_sites else [self.left_out]
         return [followed.fates(numbers), counts, *(() if self.curves.is_adjusted else followed.log_rank())]
 
     def fates(self, numbers: Iterator[int]) -> Sums:

@@ -7,21 +7,22 @@ from typing import Any
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import Variable
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.expressions import columns_in, evaluated
 from ledgerfed.tasks.statistics.precedence import unambiguous
 from ledgerfed.tasks.statistics.variables import Codebook, variable_of
 
 
-def as_entry(given: Any, rules: int | None = RULES_9.version) -> Any:
+def as_entry(given: Any, rules: int | None = RULES.version) -> Any:
     """Return a column's entry as a plan of these rules has it; a text is short for its expression."""
     entry = {"expression": given} if isinstance(given, str) else given
-    if rules is not None and isinstance(entry, Mapping) and isinstance(entry.get("expression"), str):
+    is_derived = isinstance(entry, Mapping) and isinstance(entry.get("expression"), str)
+    if is_derived and plan_rules(rules).evaluates_like_pandas:
         return {**entry, "expression": unambiguous(entry["expression"])}
     return entry
 
 
-def codebook_of(columns: object, rules: int | None = RULES_9.version) -> dict[str, Variable]:
+def codebook_of(columns: object, rules: int | None = RULES.version) -> dict[str, Variable]:
     """Return the variable of each entry: first those of the table, and then the derived ones in their order.
 
     Raises:

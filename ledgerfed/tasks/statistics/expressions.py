@@ -35,7 +35,7 @@ from ledgerfed.data.modalities.labels import label, listed
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.display.text import visible, without_middle
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.levels import (
     are_numbers,
     level_of,
@@ -105,7 +105,7 @@ def least_positive(text: str) -> float | None:
 
 
 def evaluated(
-    text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES_9.version
+    text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES.version
 ) -> Value:
     """Return an expression in each row of the `values`; InvalidValueError: it does not fit the codebook."""
     with np.errstate(all="ignore"):  # what is undefined is missing
@@ -113,7 +113,7 @@ def evaluated(
 
 
 def condition(
-    text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES_9.version
+    text: str, values: Mapping[str, Floats], codebook: Codebook, rules: int | None = RULES.version
 ) -> Floats:
     """Return 1 where a filter is true, 0 where it is false, and else NaN; raises as `evaluated`."""
     with np.errstate(all="ignore"):
@@ -122,7 +122,7 @@ def condition(
 
 def undefined(text: str, values: Mapping[str, Floats], codebook: Codebook) -> Booleans:
     """Return the rows that an operation such as x / 0 leaves without a value; raises as `evaluated`."""
-    evaluation = _Evaluation(text, values, codebook, RULES_9.version)
+    evaluation = _Evaluation(text, values, codebook, RULES.version)
     with np.errstate(all="ignore"):
         missing: Booleans = np.isnan(evaluation.value(_parsed(text)).numbers)
     return missing & evaluation.undefined
@@ -162,7 +162,7 @@ class _Evaluation:
         self._text, self._values, self._codebook = text, values, codebook
         self._rows = len(next(iter(values.values()), ()))
         self._known: dict[ast.expr, Value] = {}
-        self._is_earlier = rules is None
+        self._is_like_pandas = plan_rules(rules).evaluates_like_pandas
         self.undefined: Booleans = np.zeros(self._rows, np.bool_)
 
     def value(self, node: ast.expr) -> Value:
@@ -184,7 +184,7 @@ class _Evaluation:
                 return Value(np.full(self._rows, self._constant(node)), (), isinstance(node.value, bool))
             case ast.UnaryOp(ast.USub(), inner):
                 return Value(-self.number(inner))
-            case ast.BinOp(left, ast.Sub(), right) if self._are_dates(left, right) and not self._is_earlier:
+            case ast.BinOp(left, ast.Sub(), right) if self._are_dates(left, right) and self._is_like_pandas:
                 days = self.number(left) - self.number(right)
                 return Value(np.rint(days * _MILLISECONDS_A_DAY) / _MILLISECONDS_A_DAY)
             case ast.BinOp(left, sign, right) if type(sign) in _ARITHMETIC:
@@ -201,12 +201,12 @@ class _Evaluation:
         found = operation(*operands)
         is_finite = np.isfinite(found)
         self.undefined |= ~is_finite & ~np.isnan(operands).any(axis=0)
-        return Value(found if self._is_earlier else np.where(is_finite, found, nan))
+        return Value(np.where(is_finite, found, nan) if self._is_like_pandas else found)
 
     def _beside(self, node: ast.expr, *others: ast.expr) -> Floats:
         """Return numbers to compare; where one is a written number in single precision, it is that number."""
         numbers = self.number(node)
-        for other in () if self._is_earlier else others:
+        for other in others if self._is_like_pandas else ():
             match other:
                 case ast.Constant(float()) | ast.UnaryOp(ast.USub(), ast.Constant(float())):
                     written = self._constant(other)

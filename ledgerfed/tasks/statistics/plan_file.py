@@ -12,7 +12,7 @@ from ledgerfed.membership.founder_file import Lines, declared_lines, setting_lin
 from ledgerfed.membership.modality_tables import spelled, toml_key
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.document import field_names
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.options import Controls
 from ledgerfed.tasks.statistics.planning import make_plan
 
@@ -91,7 +91,7 @@ class WrittenPlan(Controls):
                     raise InvalidValueError(f"{key} holds for the whole plan; move it above the first table")
         return written
 
-    def finished(self, rules: int | None = RULES_9.version) -> AnalysisPlan:
+    def finished(self, rules: int | None = RULES.version) -> AnalysisPlan:
         """Return the plan that members get; InvalidValueError: it has a mistake."""
         if not self.analysis:
             raise InvalidValueError("the plan has no analysis yet; fill in [columns] and an [[analysis]]")

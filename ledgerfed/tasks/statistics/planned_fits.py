@@ -31,6 +31,7 @@ from ledgerfed.protocol.fit_methods import (
     Methods,
     Spline,
 )
+from ledgerfed.protocol.versions import plan_rules
 from ledgerfed.tasks.statistics.design import Model, model_of
 from ledgerfed.tasks.statistics.formula import CATEGORY, SPLINE, parse, parse_factor, spelled_column
 from ledgerfed.tasks.statistics.guards import Guard
@@ -149,7 +150,7 @@ def _structure(text: str, model: Model, codebook: Codebook, rules: int | None) -
     categories, splines = list[Category](), list[Spline]()
     for factor in formula.factors:
         name, levels = factor.column, codebook[factor.column].levels
-        if rules is not None and is_category(factor, codebook):
+        if plan_rules(rules).drops_terms and is_category(factor, codebook):
             reference = reference_level(factor, levels)
             order = [reference, *(level for level in range(len(levels)) if level != reference)]
             guards = (model.guards.index(Guard("", frozenset({(name, level)}))) for level in order)

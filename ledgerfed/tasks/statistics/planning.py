@@ -28,7 +28,7 @@ from ledgerfed.protocol.analysis_plan import (
     Regression,
 )
 from ledgerfed.protocol.fit_methods import ATE
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES, plan_rules
 from ledgerfed.tasks.statistics.cases import columns_of
 from ledgerfed.tasks.statistics.derived_columns import codebook_of, with_sources
 from ledgerfed.tasks.statistics.entries import written_analysis
@@ -81,7 +81,7 @@ def make_plan(
     analyses: Sequence[Mapping[str, Any]],
     columns: Mapping[str, Any],
     *,
-    rules: int | None = RULES_9.version,
+    rules: int | None = RULES.version,
     **chosen: Any,
 ) -> AnalysisPlan:
     """Return the plan of `[[analysis]]` tables and a codebook `[columns]`, as in docs/how-to/statistics.md.
@@ -196,10 +196,10 @@ def _analysis(
     return regression_of(name, entry, subset, codebook, described, rules=rules, by_patient=by_patient)
 
 
-def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES_9.version) -> tuple[str, ...]:
+def filters_of(of_all: Sequence[str], entry: Entry, rules: int | None = RULES.version) -> tuple[str, ...]:
     """Return an analysis's filters after those of the plan, each condition once."""
     texts = [
-        text if rules is None else unambiguous(text)
+        unambiguous(text) if plan_rules(rules).evaluates_like_pandas else text
         for given in (of_all, entry.get("subset", ()))
         if not (isinstance(given, list | tuple) and not given)
         for text in texts_of(given, "subset", '["age >= 18"]')

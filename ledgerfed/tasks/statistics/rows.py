@@ -26,7 +26,7 @@ from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Curves, Regression, Variable
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
 from ledgerfed.tasks.statistics.expressions import Value, evaluated, undefined
 from ledgerfed.tasks.statistics.formula import parse
@@ -181,7 +181,7 @@ def values_of(
     place: str,
     events: Collection[str | None] = (),
     doubts: Mapping[str, str] | None = None,
-    rules: int | None = RULES_9.version,
+    rules: int | None = RULES.version,
 ) -> tuple[dict[str, Floats], tuple[str, ...]]:
     """Return the values and the notes of `rows_of`; derived columns follow those that they use."""
     import pandas as pd
@@ -225,7 +225,7 @@ def _on_expressions(plan: AnalysisPlan, values: Mapping[str, Floats]) -> Iterato
                 "propose a new plan"
             )
         if rows := int(undefined(text, values, plan.codebook).sum()):
-            outcome = _INFINITE if plan.rules is None else "it is missing there"
+            outcome = "it is missing there" if plan.rule_set.evaluates_like_pandas else _INFINITE
             yield f"{about}: undefined in {counted(rows, 'row')}, as x / 0, log(0) or sqrt(-1) is; {outcome}"
 
 

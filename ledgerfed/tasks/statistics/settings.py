@@ -22,7 +22,7 @@ from ledgerfed.protocol.analysis_plan import (
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.plan_words import curves_in_words, methods_in_words, tests_in_words
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.protocol.versions import RULES_8, RULES_9
+from ledgerfed.protocol.versions import RULES, RULES_8
 
 _RULES: Final = "rules"
 _OF_ROWS: Final = ("id_col", "visit_col", "visit")
@@ -45,7 +45,7 @@ class StatisticsSettings(SumSettings):
         """Return the JSON object; by its key `rules`, a release without them knows that it must upgrade."""
         if self.plan is None or self.plan.has_flags:
             return SumSettings.document(self)
-        return SumSettings.document(self) | {_RULES: self.plan.rules or RULES_8.version}
+        return SumSettings.document(self) | {_RULES: self.plan.rule_set.version}
 
     @classmethod
     def unknown_keys(cls, document: object) -> list[str]:
@@ -126,7 +126,7 @@ def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
 
 
 def _without_rules(document: object) -> object:
-    if isinstance(document, dict) and document.get(_RULES) in (RULES_8.version, RULES_9.version):
+    if isinstance(document, dict) and document.get(_RULES) in range(RULES_8.version, RULES.version + 1):
         return {key: value for key, value in document.items() if key != _RULES}
     return document
 

@@ -30,6 +30,7 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
     From rules 9 on, it also keeps them if one is left, so that the term is there to be not estimable.
     A filter that keeps only positive numbers also raises a range above 0, so that it has a logarithm.
     """
+    fewest_levels = 2 if plan_rules(rules).drops_terms else 1
     found = dict(codebook)
     for text in subset:
         match columns_in(text):
@@ -38,7 +39,7 @@ def narrowed(codebook: Codebook, subset: Sequence[str], rules: int | None) -> Co
                 passes = condition(text, each_level, codebook, rules) == 1
                 kept = tuple(level for level in found[name].levels if passes[levels.index(level)])
                 found[name] = replace(
-                    found[name], levels=kept if kept[rules is not None :] else found[name].levels
+                    found[name], levels=kept if len(kept) >= fewest_levels else found[name].levels
                 )
             case [name] if (least := least_positive(text)) is not None:
                 low, variable = floor(least * MILLION), found[name]

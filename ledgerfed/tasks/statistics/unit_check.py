@@ -58,7 +58,9 @@ def unit_notes(shown: Shown, index: int, site: SiteAnswers, whose: str) -> Itera
     """Yield a note on each column of a result in which the site seems to have another unit."""
     plan = shown.plan
     for one in (
-        () if plan is None or plan.rules is None or not shown.rows else _compared(shown, plan, index, site)
+        ()
+        if plan is None or not plan.rule_set.checks_units or not shown.rows
+        else _compared(shown, plan, index, site)
     ):
         if (others := one.others_if_unlike()) is not None:
             unit = plan and plan.variable(one.column).measured_in

@@ -54,7 +54,7 @@ def require_within_limits(plan: AnalysisPlan) -> None:
     From rules 9 on, analyses that do not fit into one sum take turns.
     """
     sums = _widest_sums(plan)
-    if plan.rules is not None:
+    if plan.rule_set.takes_turns:
         _require_fit("side by side", _integers(sums[0]), _MOST_TURNS * MAX_NUMBERS)
         sums = [_widest_sums(plan, only=at)[0] for at in range(len(plan.analyses))]
     _require_fit("in one sum", max(map(_integers, sums)), MAX_NUMBERS)
@@ -115,7 +115,7 @@ def _later(plan: AnalysisPlan, analysis: Analysis) -> Iterator[Sequence[Quantity
     if isinstance(analysis, Curves) and analysis.is_adjusted:
         yield entry_quantities(analysis, MOST_ENTRIES)
         yield Counting(0, plan.groups(analysis.by)).ask("life", first_spans(analysis.edges)).quantities
-    if isinstance(analysis, Describe) and plan.rules is not None:
+    if isinstance(analysis, Describe) and plan.rule_set.searches_quartiles:
         ranks = 6 * (plan.groups(analysis.by) + 1) * sum(one.is_numeric for one in plan.described(analysis))
         yield [Quantity(COUNT, 1 + min(ranks, quartile_search.MOST_CELLS) * quartile_search.MOST_PARTS)]
     if not isinstance(analysis, Regression):

@@ -63,4 +63,4 @@ def cross_counts(
 
 
 def _has_cross_counts(plan: AnalysisPlan) -> bool:
-    return plan.rules is not None and plan.min_cell > 1
+    return plan.rule_set.counts_cross_cells and plan.min_cell > 1

@@ -60,7 +60,7 @@ def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
     asked = [quantity for one, cell_of in merged for quantity in _quantities(one, cell_of, groups)]
     numbers = [str(number) for _, cell_of in merged for number in (len({*cell_of}), *cell_of)]
     numeric = [] if plan.has_flags else [place for place, one in enumerate(variables) if one.is_numeric]
-    further = len(GRIDS) * len(numeric) if plan.rules is None else len(variables) + 2
+    further = len(variables) + 2 if plan.rule_set.counts_sites else len(GRIDS) * len(numeric)
     asked += [Quantity(COUNT, further, isqrt(further) + 1)] if further else []
     reply = yield Ask(index, "counts", (Quantity(COUNT, groups + 1), *asked), tuple(numbers))
     *sizes, left_out = reply.values[0]
@@ -70,14 +70,15 @@ def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
     if min(*sizes, left_out, *last) < 0 or None in columns:
         return table_of(analysis, INCONSISTENT)
     shown, table = [*filter(None, columns)], table_of(analysis, DONE, rows=sum(sizes), left_out=left_out)
-    if plan.rules is None:
+    if plan.rule_set.counts_sites:
+        *with_values, table["members"], table["patients"] = last
+        shown = [column | {"members": members} for column, members in zip(shown, with_values, strict=True)]
+    if plan.rule_set.searches_quartiles:
+        exact = yield from searched_quartiles({place: variables[place] for place in numeric}, shown, index)
+    else:
         off_grids = zip(numeric, pieces(last, len(GRIDS)), strict=True)
         scores = (Score.of(place, variables[place], shown[place]["counts"], off) for place, off in off_grids)
         exact = yield from exact_quartiles([*filter(None, scores)], index, groups)
-    else:
-        *with_values, table["members"], table["patients"] = last
-        shown = [column | {"members": members} for column, members in zip(shown, with_values, strict=True)]
-        exact = yield from searched_quartiles({place: variables[place] for place in numeric}, shown, index)
     if exact is None:
         return table_of(analysis, INCONSISTENT)
     shown = [column | exact.get(place, {}) for place, column in enumerate(shown)]

@@ -86,7 +86,7 @@ _MOST_MEMBERS: Final = 1 << 10
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
     """Ask for the sums of a regression, and return its table."""
     kind = MixedSearch if analysis.methods.site_effects == RANDOM else Search
-    fit = _Fit(plan, kind(analysis, index, plan.has_flags, may_drop=plan.rules is not None))
+    fit = _Fit(plan, kind(analysis, index, plan.has_flags, may_drop=plan.rule_set.drops_terms))
     if plan.has_flags:
         return fit.table((yield from fit.with_flags()))
     if analysis.propensity is not None:
@@ -106,7 +106,7 @@ def propensity_steps(
 ) -> Generator[Ask, Reply, tuple[Table, tuple[str, ...]]]:
     """Fit a propensity model; return its table, and its coefficients as numbers of an ask if it stands."""
     fit = _Fit(
-        plan, Search(model, index, has_flags=False, prefix=PROPENSITY, may_drop=plan.rules is not None)
+        plan, Search(model, index, has_flags=False, prefix=PROPENSITY, may_drop=plan.rule_set.drops_terms)
     )
     found = yield from fit.estimate()
     if found.theta:

@@ -54,7 +54,7 @@ def survival_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
             return table_of(analysis, keys["propensity"]["status"]) | keys
     counting, names = (
         Counting(index, groups),
-        ("left_out", *("members", "patients") * (plan.rules is not None)),
+        ("left_out", "members", "patients") if plan.rule_set.counts_sites else ("left_out",),
     )
     by_member = (
         () if analysis.is_adjusted else (Quantity(REAL, groups, 2), Quantity(REAL, triangle_size(groups)))
