@@ -7,6 +7,7 @@ import shutil
 from dataclasses import dataclass
 
 import numpy as np
+import pandas as pd
 from support.network.flower_apps import write_app
 
 FOUNDER, *PARTNERS = NAMES = ("north", "south", "east", "west")
@@ -55,6 +56,19 @@ METHODS_OF_RULES_8 = {
     "elderly": ANALYSES["odds"] + '\nsubset = ["age >= 55"]\ncov_type = "HC0"',
     "common": ANALYSES["hazards"] + '\nbaseline = "common"',
 }
+FOLLOW_UP_CODEBOOK = """\
+marker = {range = [0, 200]}
+moved = {levels = ["no", "yes"]}
+fever = {levels = ["no", "yes"]}
+"""
+METHODS_OF_RULES_9 = {
+    "quartiles": 'kind = "describe"\ncolumns = ["age", "marker", "dead"]\nby = "arm"',
+    "incidence": 'kind = "cumulative_incidence"\ntime = "days"\nevent = "dead"\ncompeting = "moved"\n'
+    'by = "arm"\ntimes = [180, 365]',
+    "weighted": ANALYSES["survival"] + '\npropensity = "arm ~ age"',
+    "spline": 'kind = "cox"\nformula = "days ~ C(arm) + rcs(age, [48, 65, 82])"\nevent = "dead"',
+    "clustered": 'kind = "glm"\nformula = "fever ~ C(arm) + age"\nfamily = "binomial"',
+}
 FLOWER_PYTHON = '#!/bin/sh\nexec "$FLOWER_PYTHON" "$@"\n'
 """Nodes note their client's interpreter, and this one is the same on every machine."""
 
@@ -71,10 +85,25 @@ def write_trial(folder):
         (folder / f"patients-{name}.csv").write_text("patient_id,age,arm,days,dead\n" + "".join(lines))
 
 
-def write_analyses(path, *names):
-    known = ANALYSES | METHODS_OF_RULES_8
+def add_follow_up(folder, visits):
+    """Give the trial's patients a competing event, and a row with measurements for each visit."""
+    for seed, name in enumerate(NAMES, len(NAMES)):
+        random, path = np.random.default_rng(seed), folder / f"patients-{name}.csv"
+        patients = pd.read_csv(path)
+        has_moved = (patients["dead"] == "yes") & (random.random(len(patients)) < 0.3)
+        patients["moved"] = np.where(has_moved, "yes", "no")
+        patients.loc[has_moved, "dead"] = "no"
+        risk_of_fever = np.tile(random.beta(1, 2, len(patients)), visits)
+        rows = pd.concat([patients] * visits)
+        rows["marker"] = random.gamma(4, 8, len(rows)).round(2)
+        rows["fever"] = np.where(random.random(len(rows)) < risk_of_fever, "yes", "no")
+        rows.to_csv(path, index=False)
+
+
+def write_analyses(path, *names, codebook=CODEBOOK):
+    known = ANALYSES | METHODS_OF_RULES_8 | METHODS_OF_RULES_9
     parts = (f'\n[[analysis]]\nname = "{name}"\n{known[name]}\n' for name in names)
-    path.write_text(CODEBOOK + "".join(parts))
+    path.write_text(codebook + "".join(parts))
     return path
 
 
@@ -83,12 +112,14 @@ class Plan:
     """`inputs` says what members bring: generated tables, the tutorial's liver patients, a client or an app.
 
     `decided` are the founder's further arguments of `init`, and `own` those of every member.
+    With `visits`, the trial has its follow-up, and so many rows for each patient.
     """
 
     inputs: str = FORECAST
     decided: tuple[str, ...] = ()
     own: tuple[str, ...] = ()
     analyses: tuple[str, ...] = tuple(ANALYSES)
+    visits: int = 0
 
     @property
     def is_secure(self):
@@ -112,7 +143,11 @@ class Plan:
             (folder / "flower-python").chmod(0o755)
         elif self.inputs == STATISTICS:
             write_trial(folder)
-            write_analyses(folder / "plan.toml", *self.analyses)
+            codebook = CODEBOOK
+            if self.visits:
+                add_follow_up(folder, self.visits)
+                codebook += FOLLOW_UP_CODEBOOK
+            write_analyses(folder / "plan.toml", *self.analyses, codebook=codebook)
         elif self.inputs == RISK:
             shutil.copytree(tutorial / "risk", folder / "tables")
         else:
@@ -173,5 +208,21 @@ PLANS_OF_13704274 = {
     "risk-descent": PLANS_OF_2E47C226["risk-descent"],
     "statistics-methods": Plan(
         STATISTICS, ("--task", "statistics", *SECURE), analyses=(*ANALYSES, *METHODS_OF_RULES_8)
+    ),
+}
+PLANS_OF_D8BC4538 = {
+    "network": PLANS["network"],
+    "risk-rules": Plan(RISK, (*_OF_RISK, "--publish-units", "--interactions")),
+    "statistics-curves": Plan(
+        STATISTICS,
+        ("--task", "statistics", *SECURE),
+        analyses=("quartiles", "incidence", "weighted", "spline"),
+        visits=1,
+    ),
+    "statistics-clusters": Plan(
+        STATISTICS,
+        ("--task", "statistics", "--privacy", "open", "--cluster-col", "patient_id"),
+        analyses=("clustered",),
+        visits=2,
     ),
 }

@@ -8,31 +8,37 @@ import inspect
 import os
 import sys
 import warnings
+from dataclasses import replace
 from types import ModuleType
 
 import pytest
 from ledgerfed_api.application import bare_app
+from ledgerfed_api.problems import CATALOGUE
 from released.lister import facts
 from released.lister.commands import command_facts
 from released.lister.compare import losses, require_kept
+from released.lister.experiment_commands import experiment_facts
 from released.lister.imports import import_facts
 from released.lister.names import error_facts, python_facts
-from released.lister.routes import route_facts
+from released.lister.routes import problem_facts, route_facts
 from released.lister.session import CommandFailedError, Session
-from released.lister.settings import setting_facts
+from released.lister.settings import setting_facts, site_facts
 from released.lister.signatures import refused_calls, signature_of
 
 import ledgerfed
 from ledgerfed import errors
 from ledgerfed.cli import app as command_line
+from ledgerfed.compat.evaluate_studies import MOVED
 from ledgerfed.membership import settings_file as founder_file
+from ledgerfed.store import site_setup
 
 RELEASE = "f92c6ee"
 RELEASED = facts.read(facts.snapshot(RELEASE))
+WITH_CODES = facts.read(facts.snapshot("d8bc4538"))
 
 
-def part(*beginnings):
-    found = {fact: detail for fact, detail in RELEASED.items() if fact.startswith(beginnings)}
+def part(*beginnings, of=RELEASED):
+    found = {fact: detail for fact, detail in of.items() if fact.startswith(beginnings)}
     assert found
     return found
 
@@ -98,6 +104,33 @@ def test_another_exit_code_is_a_loss(monkeypatch):
     monkeypatch.setattr(errors.NotFoundError, "exit_code", 2)
     lost = losses(part("exit NotFoundError"), error_facts(["NotFoundError"]))
     assert lost == {"exit NotFoundError": "it is 2 now"}
+
+
+def test_another_exit_code_of_a_command_line_is_a_loss(monkeypatch, tmp_path):
+    monkeypatch.setattr(errors.NotFoundError, "exit_code", 2)
+    session, fact = Session("exit_codes", tmp_path), "ends exit_codes: audit verify missing.zip"
+    session.note_exit_code("audit verify missing.zip")
+    assert losses(part(fact, of=WITH_CODES), session.facts) == {fact: "it is 2 now"}
+
+
+def test_another_status_of_a_problem_is_a_loss(monkeypatch):
+    monkeypatch.setitem(CATALOGUE, "conflict", CATALOGUE["invalid-value"])
+    assert losses(part("problem ", of=WITH_CODES), problem_facts()) == {"problem conflict": "it is 422 now"}
+
+
+def test_an_experiment_without_its_row_is_a_loss(monkeypatch):
+    name = "ledgerfed.evaluation.drift_study"
+    monkeypatch.delitem(MOVED, "drift_study")
+    monkeypatch.delitem(sys.modules, name, raising=False)
+    lost = losses(part(f"experiment {name}", of=WITH_CODES), experiment_facts([name]))
+    assert lost == {f"experiment {name}": "it is gone"}
+
+
+def test_a_key_of_a_site_that_is_ignored_is_a_loss(monkeypatch, tmp_path):
+    released, read_setup = part("site ", of=WITH_CODES), site_setup.read_setup
+    monkeypatch.setattr(site_setup, "read_setup", lambda home: replace(read_setup(home), listen=""))
+    lost = losses(released, site_facts(tmp_path, facts.subjects(released, "site")))
+    assert lost == {"site listen": "it is gone"}
 
 
 @pytest.mark.ci
@@ -184,6 +217,9 @@ def test_signatures_are_compared_by_the_calls_that_they_take(released, today, re
         ("option ledgerfed a --b", "switch", "value", False),
         ("field GET /a $.b", "null string", "string", True),
         ("field GET /a $.b", "string", "null string", False),
+        ("body POST /a $", "requires b c", "requires b", True),
+        ("body POST /a $", "requires b", "requires b c", False),
+        ("status a: GET /b (malformed)", "422", "404", False),
         ("json a: b $.c", "", "string", True),
         ("json a: b $.c", "number", "string", False),
         ("setting a", "required", "optional", True),

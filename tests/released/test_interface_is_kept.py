@@ -24,11 +24,13 @@ IN_CI = (
     "simulated_statistics",
     "inviting",
     "results",
+    "people",
+    "exit_codes",
 )
 KINDS = {
-    "commands": ("command", "option", "argument"),
-    "settings": ("setting", "variable"),
-    "routes": ("route", "query", "field"),
+    "commands": ("command", "option", "argument", "experiment"),
+    "settings": ("setting", "site", "variable"),
+    "routes": ("route", "query", "body", "field", "problem"),
     "python": ("python", "member", "protocol", "family"),
     "errors": ("exit", "caught"),
 }
@@ -87,7 +89,7 @@ def test_what_was_given_up_was_released_and_has_a_reason():
 
 
 def test_every_release_has_a_snapshot():
-    assert {"80fc69b", "f92c6ee", "55f9e6c", "2e47c226", "13704274"} <= set(SNAPSHOTS)
+    assert {"80fc69b", "f92c6ee", "55f9e6c", "2e47c226", "13704274", "d8bc4538"} <= set(SNAPSHOTS)
 
 
 @pytest.mark.parametrize("release", SNAPSHOTS)

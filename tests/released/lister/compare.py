@@ -1,11 +1,12 @@
 """Finds what a release had and today's program lacks. Whatever was added is fine.
 
 Rules, by the kind of a fact that both have:
-- `command`, `route`, `protocol`, `setting`: nothing is required that the release did not require;
+- `command`, `route`, `body`, `protocol`, `setting`, `site`: nothing more is required than in the release;
 - `option`, `argument`: a switch stays one, and what took a value or several still does;
 - `python`, `member`: every call that the release took is taken, with the same meaning of each position;
 - `field`: it has no new type; `json`, `answer`: its value has one of the types that it had;
-- `caught`: an error is caught by the same classes; `exit`: it has the same exit code.
+- `caught`: an error is caught by the same classes; `exit`: it has the same exit code;
+- `ends`, `status`, `problem`: a command line has the same exit code, a request or a problem the same status.
 """
 
 from __future__ import annotations
@@ -79,10 +80,10 @@ def _takes_calls(old: str, new: str) -> Iterator[str]:
 
 
 _RULES: dict[str, Callable[[str, str], Iterator[str]]] = {
-    **dict.fromkeys(("command", "route", "protocol"), _requires_no_more),
+    **dict.fromkeys(("command", "route", "body", "protocol"), _requires_no_more),
     **dict.fromkeys(("option", "argument", "caught"), _keeps_words),
     **dict.fromkeys(("python", "member"), _takes_calls),
     **dict.fromkeys(("json", "answer"), _shares_a_type),
-    "setting": _stays_optional,
+    **dict.fromkeys(("setting", "site"), _stays_optional),
     "field": _has_no_other_type,
 }

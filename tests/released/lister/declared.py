@@ -6,12 +6,13 @@ from pathlib import Path
 
 from ledgerfed_api.application import bare_app
 from released.lister.commands import command_facts
+from released.lister.experiment_commands import MODULES, experiment_facts
 from released.lister.facts import Facts, subjects
 from released.lister.names import error_facts, error_names, exported, family_facts, python_facts
-from released.lister.routes import route_facts, server_variables
-from released.lister.settings import sample_keys, setting_facts
+from released.lister.routes import problem_facts, route_facts, server_variables
+from released.lister.settings import sample_keys, setting_facts, site_facts, site_values
 
-PLAYED = ("json", "answer", "reads")
+PLAYED = ("json", "answer", "reads", "ends", "status")
 """The other kinds of facts, which come from scenarios."""
 
 
@@ -19,14 +20,19 @@ def declared_facts(scratch: Path, released: Facts | None = None) -> Facts:
     """Return this program's facts; where it has to be asked by name, about its own names or a release's."""
     if released is None:
         names, errors, keys = exported(), error_names(), sample_keys()
+        site_keys, modules = list(site_values()), MODULES
     else:
         names, errors, keys = (subjects(released, kind) for kind in ("python", "exit", "setting"))
+        site_keys, modules = subjects(released, "site"), subjects(released, "experiment")
     return {
         **command_facts(),
         **route_facts(bare_app()),
+        **problem_facts(),
         **server_variables(),
         **python_facts(names),
         **family_facts(),
         **error_facts(errors),
         **setting_facts(scratch, keys),
+        **site_facts(scratch, site_keys),
+        **experiment_facts(modules),
     }

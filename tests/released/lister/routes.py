@@ -10,6 +10,7 @@ from unittest.mock import patch
 
 from fastapi import FastAPI, routing
 from ledgerfed_api import Settings
+from ledgerfed_api.problems import CATALOGUE
 from pydantic_settings import EnvSettingsSource
 from released.lister.facts import Facts, add, requires
 
@@ -28,7 +29,15 @@ def route_facts(app: FastAPI) -> Facts:
             for body in operation["responses"].get("200", {}).get("content", {}).values():
                 place = f"field {_name(method, path)} $"
                 _fields(facts, place, body.get("schema", {}), described["components"]["schemas"])
+            if body := operation.get("requestBody", {}).get("content", {}).get("application/json"):
+                place = f"body {_name(method, path)} $"
+                facts |= _body_facts(place, body["schema"], described["components"]["schemas"])
     return facts
+
+
+def problem_facts() -> Facts:
+    """Return the status code of each kind of problem document."""
+    return {f"problem {code}": str(kind.status) for code, kind in CATALOGUE.items()}
 
 
 def server_variables() -> Facts:
@@ -48,6 +57,21 @@ def _queries(dependant: Any) -> Iterator[Any]:
         yield from dependant.query_params
         for inner in dependant.dependencies:
             yield from _queries(inner)
+
+
+def _body_facts(place: str, schema: dict[str, Any], named: dict[str, Any]) -> Facts:
+    """Return the fields that a request may have, and for each object those that it must have."""
+    if "$ref" in schema:
+        schema = named[schema["$ref"].rpartition("/")[2]]
+    facts = {place: requires(schema.get("required", []))}
+    for choice in schema.get("anyOf", []):
+        if choice.get("type") != "null":
+            facts |= _body_facts(place, choice, named)
+    if "items" in schema:
+        facts |= _body_facts(f"{place}[]", schema["items"], named)
+    for key, inner in schema.get("properties", {}).items():
+        facts |= _body_facts(f"{place}.{key}", inner, named)
+    return facts
 
 
 def _fields(

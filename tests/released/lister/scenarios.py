@@ -19,7 +19,7 @@ from unittest.mock import patch
 
 import httpx
 from eth_utils import keccak
-from released.lister import study_scenarios, task_scenarios
+from released.lister import code_scenarios, site_scenarios, study_scenarios, task_scenarios
 from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
 from support.harness.ports import reserved_port
@@ -221,6 +221,12 @@ SCENARIOS = (
     Scenario(study_scenarios.simulated_statistics, "python ledgerfed:simulate_statistics", is_slow=True),
     Scenario(study_scenarios.inviting, "command ledgerfed study invite", is_slow=True),
     Scenario(study_scenarios.results, "option ledgerfed results --release", is_slow=True),
+    Scenario(site_scenarios.confirming, "command ledgerfed audit hashes"),
+    Scenario(site_scenarios.people, "route POST /v1/drafts", is_slow=True),
+    Scenario(site_scenarios.demo_consortium, "option ledgerfed demo --consortium", is_slow=True),
+    Scenario(site_scenarios.later_methods, "python ledgerfed:CumulativeIncidence", is_slow=True),
+    Scenario(code_scenarios.exit_codes, "command ledgerfed audit hashes"),
+    Scenario(code_scenarios.status_codes, "route GET /v1/federations/{}/updates"),
 )
 
 

@@ -61,6 +61,17 @@ class Session:
         self.note("json", command, document)
         return document
 
+    def note_exit_code(self, line: str) -> None:
+        """Run a command line that may fail, in this process, and keep its exit code."""
+        with chdir(self.folder), redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+            self.facts[f"ends {self.scenario}: {line}"] = str(run(line.split()))
+
+    def note_status(self, case: str, response: httpx.Response) -> None:
+        """Keep the status code of a response; `case` says who has asked, or what is wrong."""
+        request = response.request
+        target = re.sub(r"0x[0-9a-fA-F]{40}", "ADDRESS", request.url.raw_path.decode())
+        self.facts[f"status {self.scenario}: {request.method} {target} ({case})"] = str(response.status_code)
+
     @contextmanager
     def start(self, command: str, *arguments: object, **environment: str) -> Iterator[Process]:
         """Run a command that goes on, as a process, and end it afterwards with Ctrl-C."""

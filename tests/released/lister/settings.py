@@ -1,9 +1,10 @@
-"""Facts about `federation.toml`: the keys that have an effect, and those that a founder must give."""
+"""Facts about `federation.toml` and `site.toml`: the keys that have an effect, and the required ones."""
 
 from __future__ import annotations
 
 import json
 import tomllib
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ from ledgerfed.errors import LedgerFedError
 
 SAMPLE = Path(__file__).with_name("samples") / "federation.toml"
 """The keys of the other samples beside it, which exclude its own, are written NAME:KEY."""
+SITE_SAMPLE = SAMPLE.parent / "site" / "site.toml"
 _TOGETHER = {"anchor_every", "anchor_chain"}
 """Keys that are refused one without the other."""
 
@@ -36,25 +38,46 @@ def setting_facts(scratch: Path, keys: list[str]) -> Facts:
 
     A key that is refused, or a new one that is required, makes a whole file unreadable: all are lost then.
     """
+    read_founder = find("ledgerfed.node.founding.file:read_founder")
+    if read_founder is MISSING:
+        return {}
     found: Facts = {}
     for sample in _samples():
         prefix = _prefix(sample)
         values = {key: value for key, value in keys_of(sample).items() if prefix + key in keys}
-        read = _effects(scratch / SAMPLE.name, values)
+        read = _effects(scratch / SAMPLE.name, values, read_founder)
         found |= {f"setting {prefix}{key}": detail for key, detail in read.items()}
     return found
 
 
-def _effects(path: Path, values: dict[str, Any]) -> dict[str, str]:
-    read_founder = find("ledgerfed.node.founding.file:read_founder")
-    if read_founder is MISSING:
-        return {}
+def site_values() -> dict[str, Any]:
+    """Return the values of the sample of `site.toml` by dotted key."""
+    return _flatten(tomllib.loads(SITE_SAMPLE.read_text("utf-8")))
 
+
+def site_facts(scratch: Path, keys: list[str]) -> Facts:
+    """Return for `site.toml` what `setting_facts` does for `federation.toml`."""
+    read_setup = find("ledgerfed.store.site_setup:read_setup")
+    if read_setup is MISSING:
+        return {}
+    values = {key: value for key, value in site_values().items() if key in keys}
+    effects = _effects(scratch / SITE_SAMPLE.name, values, lambda path: read_setup(path.parent))
+    return {f"site {key}": detail for key, detail in effects.items()}
+
+
+def _flatten(table: dict[str, Any], prefix: str = "") -> dict[str, Any]:
+    values = {}
+    for key, value in table.items():
+        values |= _flatten(value, f"{prefix}{key}.") if isinstance(value, dict) else {prefix + key: value}
+    return values
+
+
+def _effects(path: Path, values: dict[str, Any], read_file: Callable[[Path], object]) -> dict[str, str]:
     def read(without: set[str]) -> object:
         given = (f"{key} = {_spelled(value)}\n" for key, value in values.items() if key not in without)
         path.write_text("".join(given), "utf-8")
         try:
-            return read_founder(path)
+            return read_file(path)
         except LedgerFedError as error:
             return error
 
