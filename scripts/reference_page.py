@@ -1,4 +1,4 @@
-"""Writes docs/reference/commands.md and settings.md: every command, setting and resource, from the program.
+"""Writes docs/reference/commands.md, settings.md and rights.md from the program.
 
 `python scripts/reference_page.py` writes the pages; a test compares them.
 """
@@ -14,6 +14,8 @@ from typing import Any, Final
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
+from ledgerfed_api.rights import RIGHTS, Holder
+from ledgerfed_api.route_contents import ROUTES
 from support.federations.founding_settings import DECISIONS
 from typer.main import get_command
 
@@ -31,6 +33,20 @@ from ledgerfed.tasks.risk.settings import RiskDecisions
 ROOT: Final = Path(__file__).resolve().parents[1]
 PAGE: Final = ROOT / "docs" / "reference" / "commands.md"
 SETTINGS_PAGE: Final = PAGE.with_name("settings.md")
+RIGHTS_PAGE: Final = PAGE.with_name("rights.md")
+RIGHTS_HEAD: Final = """\
+# Rights
+
+Made from the program: `python scripts/reference_page.py` writes it.
+
+A role gets the same by a cookie, a password or a bearer token, for the studies in its key's scope. \
+`--service` and `--exact` are options of a reader's key, which can have both. A service's key gets \
+predictions only as a bearer token. [Who may read](rest.md#who-may-read) explains the keys, and what \
+strangers get.
+
+*Site* means only where the node has a `site.toml`. There, some results also wait for \
+[a custodian's release](../how-to/output-checking.md), unless the key is exact.
+"""
 WIDTH: Final = 80
 """The columns of an example."""
 HEAD: Final = """\
@@ -189,6 +205,34 @@ def _resources() -> str:
     return f"\n## REST\n\n{about}\n\n| resource | what it has |\n|---|---|\n{''.join(rows)}"
 
 
+def rights_page() -> str:
+    """Return the table of rights, and the routes of each kind of content."""
+    lines = [RIGHTS_HEAD, f"| content | {' | '.join(f'`{holder}`' for holder in Holder)} | recorded |"]
+    lines.append("|---" * (len(Holder) + 2) + "|")
+    for content, right in RIGHTS.items():
+        gets = dict.fromkeys(right.at_site, "site") | dict.fromkeys(right.holders, "yes")
+        cells = [*(gets.get(holder, "no") for holder in Holder), "site" if right.is_recorded else "no"]
+        lines.append(f"| {content.value} | {' | '.join(cells)} |")
+    about = (
+        "Of statistics, the routes of models and bundles count as exact statistics. Results and overviews "
+        "add exact figures and the member's own tables for those who get them."
+    )
+    lines += [
+        "",
+        "## Routes",
+        "",
+        about,
+        "",
+        "| content | routes; … is `/v1/federations/{federation}` |",
+        "|---|---|",
+    ]
+    for content, routes in ROUTES.items():
+        short = (route.removeprefix("GET ").replace("/v1/federations/{federation}", "…") for route in routes)
+        lines.append(f"| {content.value} | {', '.join(f'`{route}`' for route in short)} |")
+    return "\n".join([*lines, ""])
+
+
 if __name__ == "__main__":
     PAGE.write_text(page(), "utf-8")
+    RIGHTS_PAGE.write_text(rights_page(), "utf-8")
     SETTINGS_PAGE.write_text(settings_page(), "utf-8")

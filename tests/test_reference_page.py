@@ -13,3 +13,4 @@ def test_the_reference_has_every_command_setting_and_resource():
 
 def test_the_settings_of_the_tasks_are_current():
     assert reference_page.SETTINGS_PAGE.read_text("utf-8") == reference_page.settings_page()
+    assert reference_page.RIGHTS_PAGE.read_text("utf-8") == reference_page.rights_page()

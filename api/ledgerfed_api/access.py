@@ -26,8 +26,9 @@ from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import is_study
 from ledgerfed_api.accounts import TABLES, is_somebody_else
 from ledgerfed_api.person import Credential, Person
-from ledgerfed_api.problems import OutOfScopeError
-from ledgerfed_api.readers import KeyHolder, Role, holder_of
+from ledgerfed_api.problems import ForbiddenError, OutOfScopeError
+from ledgerfed_api.readers import KeyHolder, holder_of
+from ledgerfed_api.rights import RIGHTS, Content, Holder, who_gets
 from ledgerfed_api.sign_ins import OPERATOR, session_holder
 
 STUDY_PREFIX: Final = "/studies/"
@@ -46,23 +47,44 @@ def person_of(request: Request) -> Person:
     return person
 
 
-def require_home(request: Request, what: str = "forecasts") -> None:
-    """Raise NotFoundError unless the person sees the member's own pages; `what` is asked for, a plural."""
-    if not person_of(request).sees_own:
-        raise NotFoundError(
-            f"{what} are shown only on the machine of the member's node to its account, to whoever has "
-            "signed in (ledgerfed key link), and to programs with a key (ledgerfed key reader)"
-        )
+def require_right(request: Request, content: Content) -> None:
+    """Raise unless the person gets a kind of content.
 
-
-def require_reader(request: Request, directory: Path, what: str) -> None:
-    """As `require_home`, but a reader's key will do; a browser sends none by itself, whatever page asks."""
-    person = person_of(request)
-    if person.reads_predictions(directory):
+    Raises:
+        ForbiddenError: the role does not. OutOfScopeError: the same, of exact statistics.
+        NotFoundError: the same for strangers and services, whose programs have always been told that.
+    """
+    person, right = person_of(request), RIGHTS[content]
+    if person.may(content):
         return
-    if person.scope is not None and not person.reads(directory):
+    if content is Content.EXACT:
+        raise OutOfScopeError(f"released statistics are under /results; {who_gets(content)}")
+    if right.is_own and (person.scope is None or Holder.SERVICE in person.columns or not person.is_intended):
+        programs = ", and to programs with a key (ledgerfed key reader NAME --service)"
+        raise NotFoundError(
+            f"{content.value} are shown only on the machine of the member's node to its account, to whoever "
+            f"has signed in (ledgerfed key link){programs if Holder.SERVICE in right.holders else ''}"
+        )
+    if not person.is_intended and not right.is_public:
+        require_own_page(request)
+    if not person.is_at_site and not right.is_public and content is not Content.PREDICTIONS:
+        raise NotFoundError(
+            f"this node has no site.toml, so only the member gets {content.value}; sign in with the link of "
+            "`ledgerfed key link`"
+        )
+    raise ForbiddenError(who_gets(content))
+
+
+def require_home(request: Request, what: str = "forecasts") -> None:  # noqa: ARG001 (a release had it)
+    """Raise as `require_right` unless the person sees the member's own pages."""
+    require_right(request, Content.OWN)
+
+
+def require_reader(request: Request, directory: Path, what: str) -> None:  # noqa: ARG001 (a release had it)
+    """Raise as `require_right` unless the person gets a directory's predictions."""
+    require_right(request, Content.PREDICTIONS)
+    if not person_of(request).reads(directory):
         raise OutOfScopeError(OUT_OF_SCOPE)
-    require_home(request, what)
 
 
 def require_own_page(request: Request) -> None:
@@ -82,8 +104,7 @@ def may_read(request: Request, directory: Path) -> bool:
 
 def may_get_report(request: Request) -> bool:
     """Return whether a request gets audit reports: the member's does, and that of any of a site's people."""
-    person = person_of(request)
-    return person.sees_own or (request.app.state.setup is not None and person.scope is not None)
+    return person_of(request).may(Content.REPORTS)
 
 
 def is_guarded(directory: Path) -> bool:
@@ -108,6 +129,12 @@ def base_of(scope: Scope) -> str:
 def route_path(scope: Scope) -> str:
     """Return the path of a request without that beginning."""
     return str(scope["path"]).removeprefix(base_of(scope))
+
+
+def study_below(path: str) -> str | None:
+    """Return the NAME of a path below /studies/NAME/; that path itself is a page of the consortium's."""
+    name, _, rest = path.removeprefix(STUDY_PREFIX).partition("/")
+    return name if path.startswith(STUDY_PREFIX) and rest else None
 
 
 def host_of(request: Request) -> str:
@@ -144,14 +171,13 @@ def is_at_home(request: Request) -> bool:
 
 def _identify(request: Request, directory: Path) -> Person:
     credential, holder = _secret_holder(request, directory)
-    is_account = not has_setup(directory) and is_at_home(request)
-    is_intended = True
+    is_at_site = has_setup(directory)
+    is_account = not is_at_site and is_at_home(request)
+    is_intended, may_sign = True, True
     if holder is not None:
         is_intended = credential is Credential.BEARER or not _is_cross_origin(request)
-        may_sign = holder.role is Role.CUSTODIAN and is_intended
-        sees_own = may_sign or is_account
     elif is_account:
-        credential, holder, sees_own = Credential.ACCOUNT, OPERATOR, True
+        credential, holder = Credential.ACCOUNT, OPERATOR
         is_account_known = Path(TABLES[0]).exists()
         has_wrong_key = "authorization" in request.headers
         may_sign = is_signing_keyless(directory) and is_account_known and not has_wrong_key
@@ -162,9 +188,10 @@ def _identify(request: Request, directory: Path) -> Person:
         role=holder.role,
         credential=credential,
         scope=holder.scope,
-        sees_own=sees_own,
-        may_sign=may_sign,
-        may_draft=holder.role is not Role.READER and is_intended,
+        is_at_site=is_at_site,
+        is_account=is_account,
+        is_intended=is_intended,
+        needs_key_to_sign=not may_sign,
         subject=holder.identity if "#" in holder.identity else "",
     )
 

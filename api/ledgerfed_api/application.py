@@ -36,6 +36,7 @@ from ledgerfed_api.routes import (
     networks,
     nodes,
     operation,
+    outputs,
     pages,
     proofs,
     results,
@@ -81,8 +82,7 @@ def create_app(settings: Settings) -> FastAPI:
         store.close()
 
     app = bare_app(lifespan)
-    if setup is not None:
-        app.add_middleware(Downloads, settings=settings)
+    app.add_middleware(Downloads, settings=settings)
     app.add_middleware(StudyDispatch, home=settings.workspace, apps=study_apps)
     app.add_middleware(Guard, settings=settings)
     if settings.origins:
@@ -150,6 +150,8 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         app.include_router(routes.router)
     app.include_router(site.of_researchers)
     app.include_router(site.of_custodians)
+    app.include_router(outputs.router)
+    app.include_router(outputs.pages)
     describe(app)
     return app
 

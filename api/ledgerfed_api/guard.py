@@ -1,76 +1,48 @@
-"""Closes the server of a private directory to everybody but its member and the holders of reader keys.
+"""Lets a request through only if the table of `rights` gives its person what its route has.
 
 Rules:
-- every path needs a key unless `is_open` names it, so a new route is closed. Models, scores and verdicts all
-  derive from the members' updates;
+- a route without a kind of content is closed;
+- a private directory gives a stranger only what is open. Models, scores and verdicts all derive from the
+  members' updates;
 - a key for other studies than the directory's own gets only the paths that list studies, or lead to one;
-- of statistics, a key that is not for exact totals gets only the paths that are known to have none;
 - a request under a host name that the settings do not know is refused, with or without a key: another site
   may have pointed its name at this machine (DNS rebinding);
-- the guard stands before the answers in memory, and no shared cache may keep what it lets through.
+- the guard stands before the answers in memory.
 """
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
-from typing import Final
 from urllib.parse import urlencode, urlsplit
 
 from fastapi import Request
 from fastapi.responses import RedirectResponse, Response
 from starlette.concurrency import run_in_threadpool
-from starlette.datastructures import MutableHeaders
-from starlette.types import ASGIApp, Message, Receive, Scope, Send
+from starlette.types import ASGIApp, Receive, Scope, Send
 
-from ledgerfed.errors import LedgerFedError, StoreError
+from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.store.privacy import is_private
 from ledgerfed.store.study_folders import is_study
 from ledgerfed_api.access import (
     OUT_OF_SCOPE,
-    STUDY_PREFIX,
     host_of,
     is_guarded,
     is_known_host,
-    may_read,
     person_of,
+    require_right,
     route_path,
+    study_below,
 )
-from ledgerfed_api.problems import KeyRequiredError, OutOfScopeError, problem
+from ledgerfed_api.downloads import mark_shown
+from ledgerfed_api.pages.rendering import refusal
+from ledgerfed_api.problems import ForbiddenError, KeyRequiredError, OutOfScopeError, problem
+from ledgerfed_api.rights import EXACT_IN_STATISTICS, RIGHTS, Content
+from ledgerfed_api.route_contents import RouteContents
+from ledgerfed_api.route_contents import is_open as is_open  # a release had it here
 from ledgerfed_api.settings import Settings
 from ledgerfed_api.sign_ins import PATH as SIGN_IN
-
-_OPEN: Final = frozenset(
-    {
-        "/healthz",
-        "/readyz",
-        "/v1/node/health",
-        "/metrics",
-        "/openapi.json",
-        SIGN_IN,
-        f"{SIGN_IN}/provider",
-        "/signed-in",
-    }
-)
-_OPEN_UNDER: Final = ("/static/", "/problems/")
-_WITHOUT_TOTALS: Final = re.compile(
-    r"/(|overview|history|peers|search|banner|trail|results|sums|docs|report\.\w+|v1/history)"
-    r"|/(data|propose)|(/v1)?/drafts(/.*)?|/v1/datasets(/.*)?"
-    r"|/rounds(/[^/]+)?|/members/[^/]+|(/v1)?/studies(/.*)?|/v1/federations(/[^/]+)?"
-    r"|/v1/federations/[^/]+/(results|nodes|epochs|owner|disputes|sums|proofs|audit|events|updates|abi)(/.*)?"
-    r"|/v1/federations/[^/]+/rounds(/[^/]+(/(updates(/[^/]+)?|scores|certificates?))?)?"
-)
-_ONLY_RELEASED: Final = (
-    "this key reads statistics only as they are released, under /results; exact totals need one from "
-    "`ledgerfed key reader NAME --exact`"
-)
-
-
-def is_open(path: str) -> bool:
-    """Return whether a path answers without a key in a private directory."""
-    return path in _OPEN or path.startswith(_OPEN_UNDER)
 
 
 class Guard:
@@ -78,65 +50,63 @@ class Guard:
 
     def __init__(self, app: ASGIApp, settings: Settings) -> None:
         self._app, self._settings = app, settings
+        self._routes: RouteContents | None = None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Refuse a request, or pass it on."""
-        if scope["type"] != "http" or not (self._settings.hosts or is_guarded(self._settings.workspace)):
-            await self._app(scope, receive, send)
-            return
+        refused = await self._refusal(Request(scope)) if scope["type"] == "http" else None
+        await (refused or self._app)(scope, receive, send)
 
-        async def send_privately(message: Message) -> None:
-            if message["type"] == "http.response.start" and is_guarded(self._settings.workspace):
-                message = {**message, "headers": list(message["headers"])}  # the memory keeps the original
-                headers = MutableHeaders(scope=message)
-                if (allowed := headers.get("cache-control", "")).startswith("public"):
-                    headers["cache-control"] = allowed.replace("public", "private")
-            await send(message)
+    async def _refusal(self, request: Request) -> Response | None:
+        self._routes = self._routes or RouteContents(request.app)
+        path = route_path(request.scope)
+        is_handed_on = study_below(path) is not None  # that study's application has a guard of its own
+        content = Content.STUDIES if is_handed_on else self._routes.content_at(request.method, path)
+        if content is None:
+            detail = "this route has no kind of content; its author must name it in route_contents.py"
+            return problem(request, ForbiddenError.code, detail)
+        mark_shown(request.scope, content)
+        if RIGHTS[content].is_public and not (self._settings.hosts or is_guarded(self._settings.workspace)):
+            return None
+        return await run_in_threadpool(self._check, request, content)
 
-        refusal = await run_in_threadpool(self._refusal, Request(scope))
-        await (refusal or self._app)(scope, receive, send_privately)
-
-    def _refusal(self, request: Request) -> Response | None:
-        directory, host = self._settings.workspace, host_of(request)
-        setup = request.app.state.setup
+    def _check(self, request: Request, content: Content) -> Response | None:
+        host, setup = host_of(request), request.app.state.setup
         named = self._settings.hosts + (f",{urlsplit(setup.url).hostname}" if setup else "")
-        if (named or is_private(directory)) and not is_known_host(host, named):
+        if (named or is_private(self._settings.workspace)) and not is_known_host(host, named):
             detail = (
                 f"this server is not known as {host[:253]!r}; its operator can name it in LEDGERFED_HOSTS"
             )
             return problem(request, "unknown-host", detail)
-        path = route_path(request.scope)
         try:
-            if is_open(path):
-                return None
-            if may_read(request, directory):
-                is_raw = not _WITHOUT_TOTALS.fullmatch(path) and person_of(request).reads_released
-                is_refused = is_raw and _may_have_statistics(directory)
-                return problem(request, OutOfScopeError.code, _ONLY_RELEASED) if is_refused else None
-            has_key = person_of(request).scope is not None
-        except StoreError as error:
+            self._require(request, content)
+        except KeyRequiredError as error:
+            if setup and request.method == "GET" and "text/html" in request.headers.get("accept", ""):
+                return RedirectResponse(f"{setup.path}{SIGN_IN}?{urlencode({'next': request.url.path})}", 303)
             return problem(request, error.code, str(error))
-        if (
-            not has_key
-            and setup
-            and request.method == "GET"
-            and "text/html" in request.headers.get("accept", "")
-        ):
-            return RedirectResponse(f"{setup.path}{SIGN_IN}?{urlencode({'next': request.url.path})}", 303)
-        if not has_key:
-            detail = (
+        except (StoreError, OutOfScopeError) as error:
+            return problem(request, error.code, str(error))
+        except (ForbiddenError, NotFoundError) as error:
+            return refusal(request, error)
+        return None
+
+    def _require(self, request: Request, content: Content) -> None:
+        directory = self._settings.workspace
+        is_closed = is_guarded(directory)
+        if content is Content.OPEN or (RIGHTS[content].is_public and not is_closed):
+            return
+        person = person_of(request)
+        if person.scope is None and is_closed:
+            raise KeyRequiredError(
                 "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`), "
                 "or sign in as its operator (`ledgerfed key link`)"
             )
-            return problem(request, KeyRequiredError.code, detail)
-        if _lists_studies(path) and not is_study(directory):
-            return None
-        return problem(request, OutOfScopeError.code, OUT_OF_SCOPE)
-
-
-def _lists_studies(path: str) -> bool:
-    """Return whether a path answers every reader, each with the studies of its scope alone."""
-    return path in ("/", "/banner", "/v1/studies") or path.startswith((STUDY_PREFIX, "/v1/studies/"))
+        lists_studies = content is Content.STUDIES and not is_study(directory)  # each gets its own scope's
+        if person.scope is not None and not person.reads(directory) and not lists_studies:
+            raise OutOfScopeError(OUT_OF_SCOPE)
+        if content in EXACT_IN_STATISTICS and _may_have_statistics(directory):
+            content = Content.EXACT
+        require_right(request, content)
 
 
 def _may_have_statistics(directory: Path) -> bool:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import OrderedDict
 from dataclasses import dataclass
 from typing import Final
+from urllib.parse import quote
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -46,7 +47,7 @@ class Memory:
         if scope["type"] != "http" or scope["method"] != "GET":
             await self._app(scope, receive, send)
             return
-        asked = scope["path"].encode() + b"?" + scope["query_string"]
+        asked = quote(scope["path"]).encode() + b"?" + scope["query_string"]
         known = b",".join(value for name, value in scope["headers"] if name == b"if-none-match")
         answer = self._kept.get(asked)
         if answer is None:

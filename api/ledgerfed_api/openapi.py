@@ -9,9 +9,10 @@ from typing import Any
 from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
 
-from ledgerfed_api.guard import is_open
 from ledgerfed_api.problems import MEDIA_TYPE, Problem
 from ledgerfed_api.rate_limit import MOST_BYTES, MOST_REQUESTS
+from ledgerfed_api.result_schemas import OUTPUT_EXAMPLES
+from ledgerfed_api.route_contents import is_open
 from ledgerfed_api.site_schemas import EXAMPLES
 
 TAGS = [
@@ -108,7 +109,8 @@ def _document(app: FastAPI) -> dict[str, Any]:
             if content is not None and operation["operationId"] in examples:
                 content["example"] = examples[operation["operationId"]]
             elif content is not None and operation["tags"] == ["site"]:
-                content["example"] = EXAMPLES[content["schema"]["$ref"].rpartition("/")[2]]
+                schema = content["schema"]["$ref"].rpartition("/")[2]
+                content["example"] = {**EXAMPLES, **OUTPUT_EXAMPLES}[schema]
     document["paths"][app.openapi_url] = {"get": _ITSELF}
     document["components"]["securitySchemes"] = {"readerKey": _KEY}
     document["components"]["schemas"] = dict(sorted(schemas.items()))
@@ -132,7 +134,7 @@ def _describe_problems(operation: dict[str, Any], path: str) -> None:
         operation["security"] = [{}, {"readerKey": []}]
         wanted = wanted | {
             "401": "The directory is private, and no reader key was given",
-            "403": "The reader key is for other studies",
+            "403": "The key is for other studies, or its role does not get this",
         }
     if operation["tags"] == ["site"]:
         wanted = wanted | _EVERYWHERE | _OF_THE_SITE

@@ -5,9 +5,8 @@ Rules:
   in earlier releases, and never a study that came later;
 - the scope follows the hash in the same text. An earlier release compares the whole text, so it takes a key
   with a scope for none at all, and can still revoke it;
-- of statistics, a key reads only what is released, unless it is for exact totals, as all keys of earlier
-  releases are. Any other has a prefix, so that an earlier release takes it for none;
-- the keys of custodians and researchers have prefixes of their own, so no earlier key gains a role;
+- a prefix says what a key is for, so that an earlier release takes a newer kind of key for none, and no
+  earlier key gains a role. Up to version 0.2.0, every reader's key was a service's;
 - a study's folder has no keys: they are those of the consortium's directory.
 """
 
@@ -21,7 +20,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError, StoreError
 from ledgerfed.files import write_whole
@@ -30,12 +29,10 @@ from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 FILE: Final = "readers.json"
 ROOT, ALL = ".", "*"
 """In a scope: the federation of the directory itself; and that with all studies, later ones included."""
-_RELEASED: Final = "released:"
-_CUSTODIAN, _RESEARCHER = "custodian:", "researcher:"
 
 
 class Role(StrEnum):
-    """What the holder of a key may do; `person` has the rules."""
+    """What the holder of a key may do; `rights` has the table."""
 
     READER = "reader"
     RESEARCHER = "researcher"
@@ -46,11 +43,13 @@ class Role(StrEnum):
 class ReaderScope:
     """What somebody may read: ROOT, ALL, and the names of studies' folders.
 
-    Unless it `is_exact`, statistics are only read as they are released.
+    Unless it `is_exact`, statistics are only read as they are released. A reader's key that `is_service` is
+    a program's, which gets the member's predictions.
     """
 
     studies: frozenset[str]
     is_exact: bool = True
+    is_service: bool = True
 
     def covers(self, directory: Path) -> bool:
         """Return whether a node's directory, or a study's folder, may be read."""
@@ -60,6 +59,24 @@ class ReaderScope:
 
 ROOT_ONLY: Final = ReaderScope(frozenset({ROOT}))
 EVERYTHING: Final = ReaderScope(frozenset({ALL}))
+
+
+class _Kind(NamedTuple):
+    role: Role
+    is_exact: bool
+    is_service: bool
+
+
+_KINDS: Final = {
+    "custodian:": _Kind(Role.CUSTODIAN, is_exact=True, is_service=True),
+    "researcher:": _Kind(Role.RESEARCHER, is_exact=False, is_service=False),
+    "reader:": _Kind(Role.READER, is_exact=False, is_service=False),
+    "exact:": _Kind(Role.READER, is_exact=True, is_service=False),
+    "released:": _Kind(Role.READER, is_exact=False, is_service=True),
+    "": _Kind(Role.READER, is_exact=True, is_service=True),
+}
+"""The kinds of keys, by the prefix of their stored hashes."""
+_PREFIXES: Final = {kind: prefix for prefix, kind in _KINDS.items()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +91,8 @@ class KeyHolder:
     @classmethod
     def of_site(cls, name: str, role: Role, identity: str) -> KeyHolder:
         """Return one of the site's people, who read all studies; only a custodian reads exact totals."""
-        return cls(name, role, ReaderScope(EVERYTHING.studies, is_exact=role is Role.CUSTODIAN), identity)
+        kind = _KINDS[f"{role}:"]
+        return cls(name, role, ReaderScope(EVERYTHING.studies, kind.is_exact, kind.is_service), identity)
 
 
 def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY, role: Role = Role.READER) -> str:
@@ -88,7 +106,7 @@ def admit(directory: Path, name: str, scope: ReaderScope = ROOT_ONLY, role: Role
         raise ConflictError(f"{name} has a key; take it back first (--revoke), or choose another name")
     key = secrets.token_urlsafe(32)
     limits = "" if scope.studies == ROOT_ONLY.studies else " " + ",".join(sorted(scope.studies))
-    prefix = _RELEASED * (not scope.is_exact) if role is Role.READER else f"{role}:"
+    prefix = _PREFIXES[_Kind(role, scope.is_exact, scope.is_service)] if role is Role.READER else f"{role}:"
     _write(directory, {**readers, name: prefix + _hash(key) + limits})
     return key
 
@@ -109,15 +127,15 @@ def holder_of(directory: Path, key: str) -> KeyHolder | None:
 def holder_by_hash(directory: Path, digest: str) -> KeyHolder | None:
     """Return whose the key with this `KeyHolder.identity` is; None once it is revoked."""
     asked = digest.encode()
-    for known, holder in _holders(directory):
-        if hmac.compare_digest(asked, known.encode(errors="replace")):
+    for holder in key_holders(directory):
+        if hmac.compare_digest(asked, holder.identity.encode(errors="replace")):
             return holder
     return None
 
 
 def custodians(directory: Path) -> list[str]:
     """Return the names of those whose keys sign."""
-    return [holder.name for _, holder in _holders(directory) if holder.role is Role.CUSTODIAN]
+    return [holder.name for holder in key_holders(directory) if holder.role is Role.CUSTODIAN]
 
 
 def is_reader(directory: Path, key: str) -> bool:
@@ -126,14 +144,14 @@ def is_reader(directory: Path, key: str) -> bool:
     return holder is not None and holder.scope.covers(directory)
 
 
-def _holders(directory: Path) -> Iterator[tuple[str, KeyHolder]]:
-    """Yield each key's hash, and its holder."""
+def key_holders(directory: Path) -> Iterator[KeyHolder]:
+    """Yield the holder of each key, oldest first."""
     for name, stored in _readers(directory).items():
-        prefix = next(filter(stored.startswith, (_CUSTODIAN, _RESEARCHER, _RELEASED)), "")
+        prefix = next(filter(stored.startswith, _KINDS))
         known, is_limited, studies = stored.removeprefix(prefix).partition(" ")
         named = frozenset(studies.split(",") if is_limited else [ROOT])
-        role = {_CUSTODIAN: Role.CUSTODIAN, _RESEARCHER: Role.RESEARCHER}.get(prefix, Role.READER)
-        yield known, KeyHolder(name, role, ReaderScope(named, is_exact=prefix in ("", _CUSTODIAN)), known)
+        kind = _KINDS[prefix]
+        yield KeyHolder(name, kind.role, ReaderScope(named, kind.is_exact, kind.is_service), known)
 
 
 def _hash(key: str) -> str:

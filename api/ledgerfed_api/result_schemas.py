@@ -5,12 +5,12 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 from pydantic import Field
 
 from ledgerfed.audit.study import State
-from ledgerfed_api.schemas import Hash, Meta, Page, Schema
+from ledgerfed_api.schemas import Hash, Meta, Page, Paged, Schema
 
 
 class LogRank(Schema):
@@ -91,7 +91,8 @@ class Result(Schema):
     )
     title: str
     status: str = Field(
-        description="running, done, rough (it stands, with a warning), withheld, or why it failed"
+        description="running, done, rough (it stands, with a warning), withheld, held (it waits for a "
+        "custodian's release), or why it failed"
     )
     problem: str | None = Field(description="If it failed: what happened, with value and remedy")
     rows_used: int | None = Field(description="How many of the members' rows are behind it")
@@ -138,3 +139,47 @@ class ResultAnswer(Schema):
     round: int
     result: Result
     meta: Meta
+
+
+class NewRelease(Schema):
+    """The result that a custodian releases."""
+
+    study: str = Field(max_length=200)
+    result: str = Field(max_length=4096, description="The analysis's name")
+    digest: str = Field(max_length=64, description="Of the result and its reasons, as /v1/outputs has it")
+    refuse: bool = Field(default=False, description="Keep it held instead, or hold it again")
+
+
+class CheckedOutput(Schema):
+    """A result that a site's researchers and readers get only after a custodian's release."""
+
+    study: str
+    result: str = Field(description="The analysis's name")
+    digest: str = Field(description="Of the result and its reasons; a release names it")
+    reasons: list[str] = Field(description="Why it needs a check; they have exact counts")
+    state: Literal["waiting", "released", "refused"]
+    decided_by: str | None = Field(description="Null while it waits")
+    decided_at: int | None = Field(description="A Unix time")
+    page: str = Field(description="Where a browser lists these results")
+
+
+class OutputList(Paged):
+    """The results that need a release, by study and name."""
+
+    items: list[CheckedOutput]
+
+
+_OUTPUT: Final = {
+    "study": "aspirin",
+    "result": "under-78",
+    "digest": "5e" * 32,
+    "reasons": ["It has 311 rows, and 'all' has 312 rows."],
+    "state": "released",
+    "decided_by": "data-office",
+    "decided_at": 1772438400,
+    "page": "/outputs",
+}
+OUTPUT_EXAMPLES: Final = {
+    "CheckedOutput": _OUTPUT,
+    "OutputList": {"next_cursor": None, "next": None, "items": [_OUTPUT]},
+}

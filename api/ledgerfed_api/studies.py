@@ -6,6 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 
 from fastapi import Request
 
@@ -21,8 +22,11 @@ from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord
+from ledgerfed.store.study_folders import is_study, study_name
 from ledgerfed.transport.peers_note import read_note
 from ledgerfed_api.access import person_of
+from ledgerfed_api.downloads import mark_shown
+from ledgerfed_api.rights import Content
 from ledgerfed_api.risk_figures import certified_rounds, figures_of, fitting_round
 from ledgerfed_api.view import View
 
@@ -39,14 +43,49 @@ def results_of(view: View, request: Request) -> tuple[RoundRecord, Results, Stud
         raise NotFoundError("a consortium has no results of its own; /v1/studies links its studies'")
     person = person_of(request)
     if config.plan is not None:
-        found, study = study_of(view, is_released=person.reads_released)
+        found, study = study_of(view, is_released=False)
+        study = study_for(request, study)
         results = study.results(name)
     else:
         found, study = view.round("latest"), None
         manifests = [*filter(None, map(view.decided, certified_rounds(view, None, ROUNDS)))][::-1]
         risk = figures_of(view, fitting_round(view, found)) if view.risk and found.number else None
         results = model_results(config, manifests, name, risk)
-    return found, with_local_results(home, config, results) if person.is_member else results, study
+    mark_shown(request.scope, Content.RESULTS if study is None or study.is_released else Content.EXACT)
+    if person.is_member:
+        mark_shown(request.scope, Content.OWN)
+        results = with_local_results(home, config, results)
+    return found, results, study
+
+
+def study_for(request: Request, study: Study) -> Study:
+    """Return an exact study as the person gets it. Pages, REST and reports all pass here."""
+    person = person_of(request)
+    if not person.reads_released:
+        return study
+    if not person.is_at_site:
+        return replace(study, is_released=True)
+    from ledgerfed.sdk.outputs import with_held_results  # only a site's server loads the task
+
+    return with_held_results(request.app.state.desk.settings.workspace, study)
+
+
+def held_in_words(request: Request) -> str:
+    """Return a custodian's notice of results that wait in the served study, or in all; empty if none does."""
+    person, directory = person_of(request), request.app.state.desk.settings.workspace
+    if not (person.is_at_site and person.may_sign):
+        return ""
+    from ledgerfed.sdk.outputs import site_outputs
+
+    try:
+        studies = {output.study for output in site_outputs(directory) if output.decision is None}
+    except StoreError as error:
+        return f"It is not known which results wait: {error}."
+    if is_study(directory):
+        studies &= {study_name(directory)}
+    if not studies:
+        return ""
+    return f"Results of {', '.join(sorted(studies))} wait for your check before others get them."
 
 
 def study_of(view: View, *, is_released: bool) -> tuple[RoundRecord, Study]:

@@ -30,7 +30,7 @@ from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.store.study_folders import study_folders
 from ledgerfed.store.workspace import DATABASE_FILE
-from ledgerfed_api.access import STUDY_PREFIX, may_read, route_path
+from ledgerfed_api.access import STUDY_PREFIX, may_read, route_path, study_below
 from ledgerfed_api.demo_federations import TOP, other_federations
 from ledgerfed_api.pages.rendering import refusal
 from ledgerfed_api.settings import Settings
@@ -168,10 +168,9 @@ class StudyDispatch:
         self._app, self._home, self._apps = app, home, apps
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer a request; /studies/NAME itself is a page of the consortium's, for every proposal."""
-        path = route_path(scope) if scope["type"] == "http" else ""
-        name, _, rest = path.removeprefix(STUDY_PREFIX).partition("/")
-        if not path.startswith(STUDY_PREFIX) or not rest:
+        """Answer a request."""
+        name = study_below(route_path(scope)) if scope["type"] == "http" else None
+        if name is None:
             await self._app(scope, receive, send)
             return
         request = Request(scope)

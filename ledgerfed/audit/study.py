@@ -30,6 +30,8 @@ from ledgerfed.protocol.totals import COUNT, FLAG, FixedPlan, Progress, progress
 State = Literal["running", "restarting", "halted", "finished"]
 TOTALS: Final = "totals"
 """The kind of a plug-in's table, which has the numbers of one sum."""
+HELD: Final = "held"
+"""The status of a result that waits for a custodian."""
 SIZES: Final = (
     "A size is the public limit of a member's rows, agreed at joining. It bounds what the member can add to "
     "a sum, and is no weight: every row counts once."
@@ -51,16 +53,19 @@ class MemberSize:
 class Study:
     """A plan as far as the certified `model` has taken it; `config` is the newest one.
 
-    Its tables are exact, unless it `is_released`.
+    Its tables are exact, unless it `is_released`. The analyses that are `held` show only their titles.
     """
 
     config: FederationConfig
     model: GlobalModel
     is_released: bool = False
+    held: frozenset[str] = frozenset()
 
     @property
     def in_report(self) -> Study:
         """The study as a report has it: released, unless its plan has flags and so stays as it was."""
+        if self.is_released:
+            return self
         plan = self.config.plan
         return replace(self, is_released=isinstance(plan, AnalysisPlan) and not plan.has_flags)
 
@@ -135,6 +140,7 @@ class Study:
         else:
             exact = _analyses(self.config, self.model, tuple(map(name, range(len(self.config.roster)))))
             found = tuple(map(released, exact) if self.is_released else exact)
+            found = tuple(_held(shown) if shown.name in self.held else shown for shown in found)
         return dict(zip(file_stems([shown.name for shown in found]), found, strict=True))
 
     def results(self, name: Names) -> Results:
@@ -171,6 +177,22 @@ class Study:
             is_whole = quantity.kind in (COUNT, FLAG)
             for position, total in enumerate(totals):
                 yield place, quantity.kind, position, total if is_whole else total / (1 << UNIT_BITS)
+
+
+def _held(shown: Shown) -> Shown:
+    """Return only what the plan says of an analysis, in the same words whatever it is held for."""
+    return Shown(
+        name=shown.name,
+        kind=shown.kind,
+        title=shown.title,
+        status=HELD,
+        header=shown.header,
+        rows=(),
+        notes=(),
+        problem="it waits until this site's custodian has checked and released it",
+        table={},
+        is_released=True,
+    )
 
 
 @lru_cache(maxsize=4)

@@ -45,6 +45,7 @@ from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.status import status
 from ledgerfed.cli.study import study_app
 from ledgerfed.cli.study_option import add_study_option
+from ledgerfed.cli.study_release import study_release
 from ledgerfed.cli.terms import terms_app
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
@@ -66,6 +67,7 @@ app = typer.Typer(
     add_completion=True,
     rich_markup_mode=None,  # with frames and colours, help takes twice as long
 )
+study_app.command("release")(study_release)
 app.add_typer(study_app, name="study")
 app.add_typer(audit_app, name="audit")
 app.add_typer(chain_app, name="chain")

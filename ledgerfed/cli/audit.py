@@ -52,6 +52,7 @@ if TYPE_CHECKING:
     from ledgerfed.audit.decisions import Progress
     from ledgerfed.audit.history import FederationHistory
     from ledgerfed.audit.report import AuditReport
+    from ledgerfed.audit.study import Study
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.anchor import Anchor
     from ledgerfed.store import Store
@@ -528,23 +529,35 @@ def audit_move(
     emit(asdict(done) | places, as_json=as_json, lines=[str(done)])
 
 
-def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -> bytes:
+def report_for_page(
+    url: str, store: Store, file: FederationFile, ending: str, screen: Callable[[Study], Study] | None = None
+) -> bytes:
     """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
     from ledgerfed.node.runtime.storage.audit_export import read_stored
     from ledgerfed.node.runtime.storage.workspace import connect
 
     history, _ = read_stored(connect(url, file), store, file)
     bundle = _own_place(store.directory, history)
-    return own_report(store.directory, history, file.genesis_transcript, bundle, ending)[1]
+    return own_report(store.directory, history, file.genesis_transcript, bundle, ending, screen)[1]
 
 
 def own_report(
-    directory: Path, history: FederationHistory, genesis: bytes, bundle: Path, ending: str
+    directory: Path,
+    history: FederationHistory,
+    genesis: bytes,
+    bundle: Path,
+    ending: str,
+    screen: Callable[[Study], Study] | None = None,
 ) -> tuple[AuditReport, bytes]:
-    """Write and verify the `bundle` of a directory's history; return the report, also as `pdf` or `html`."""
+    """Write and verify the `bundle` of a directory's history; return the report, also as `pdf` or `html`.
+
+    `screen` gives a plan's results as the report's reader may have them.
+    """
     from ledgerfed.store.names import read_names
 
     report, names = _verified(history, genesis, bundle, workers=1), read_names(directory)
+    if screen is not None and report.study is not None:
+        report = replace(report, study=screen(report.study))
     by = _author(directory, names), _check(report, bundle.name)
     return report, _for_people(report, names, f".{ending}", by)
 

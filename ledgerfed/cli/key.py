@@ -28,6 +28,9 @@ _OUTSIDE = (
     "Of statistics it reads only released tables. Of any other task it reads raw sums or updates, and its "
     "holder is then in the members' inner circle."
 )
+_RELEASED = "It reads only released results, and no bundle or update."
+_SERVICE = "It gets your risks and forecasts, with patients' ids; for a person's key, add --no-service."
+_NO_SERVICE = "It gets no risks or forecasts; for a program that needs them, issue a key with --service."
 _SIGNS = (
     "It is a custodian's key: it also opens your risk lists, forecasts and reports, and approves or declines "
     "studies for this site, on any table that the node can read."
@@ -76,6 +79,14 @@ def reader(
             help="reader; researcher: also drafts studies; or custodian: reads everything, and signs."
         ),
     ] = "reader",
+    service: Annotated[
+        bool | None,
+        typer.Option(
+            "--service/--no-service",
+            help="A reader's key is a program's, and gets your patients' risks, your forecasts and the "
+            "members' updates. Default: only where the node has no site.toml.",
+        ),
+    ] = None,
 ) -> None:
     """Issue a key for the REST API and the dashboard.
 
@@ -106,38 +117,92 @@ def reader(
         return
     if role not in tuple(Role):
         raise InvalidValueError(f"there is no role {role!r:.80}; give --role {' or '.join(Role)}")
+    if service is not None and role != Role.READER:
+        raise InvalidValueError(f"--service and --no-service are for a reader's key; leave out --role {role}")
+    setup = read_setup(directory)
+    if service is None:
+        service = role == Role.READER and setup is None
     if role == Role.CUSTODIAN:
-        all_studies, exact = not studies, True
+        all_studies, exact, service = not studies, True, True
     all_studies = all_studies or (role == Role.RESEARCHER and not studies)
     chosen = chosen_scope(directory, studies or (), is_all=all_studies)
-    if chosen.scope == ROOT_ONLY:
+    which = "every study, also later ones," if all_studies else ", ".join(chosen.names)
+    if not service:
+        what, resource = f"the results of {which or 'the federation'}", "studies"
+    elif chosen.scope == ROOT_ONLY:
         results = _RESULTS.get(product_in(consortium_home(directory)) or FORECAST)
         what = (
             "the federation's updates" if results is None else f"the federation's updates and your {results}"
         )
         resource = results or "federations"
     else:
-        which = "every study, also later ones," if all_studies else ", ".join(chosen.names)
         what, resource = f"the updates and your results of {which}", "studies"
     file = founded(consortium_home(directory))
     has_no_statistics = chosen.scope == ROOT_ONLY and file is not None and file.config.task_name != STATISTICS
-    scope = replace(chosen.scope, is_exact=exact or (has_no_statistics and role != Role.RESEARCHER))
+    scope = replace(chosen.scope, is_exact=exact or (has_no_statistics and service), is_service=service)
     key = admit(directory, name, scope, Role(role))
     lines = [
         f"{name} reads {what} with this key, which is shown only now:",
         f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{resource}',
         "In a browser, give it as the password, with any user name."
-        if (setup := read_setup(directory)) is None
+        if setup is None
         else f"In a browser, enter it at {setup.link('/sign-in')}",
-        _INSIDE if scope.is_exact else _OUTSIDE,
     ]
+    if scope.is_exact:
+        lines.append(_INSIDE)
+    else:
+        lines.append(_OUTSIDE if service else _RELEASED)
+    if role == Role.READER:
+        lines.append(_SERVICE if service else _NO_SERVICE)
     if role == Role.CUSTODIAN:
         lines.append(_SIGNS)
     if chosen.others:
         lines.append(f"It reads nothing of {', '.join(chosen.others)}, nor of later studies.")
     document = {"reader": name, "key": key, "studies": [*chosen.names], "all_studies": all_studies}
-    document |= {"exact": scope.is_exact, "role": role}
+    document |= {"exact": scope.is_exact, "role": role, "service": service}
     emit(document, as_json=as_json, lines=lines)
+
+
+@key_app.command("list")
+def list_keys(
+    directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False
+) -> None:
+    """List the API keys, and what each of them gets.
+
+    A key that gets predictions reads your patients' ids and values. If a person holds it who should not,
+    revoke it, and issue another with --no-service.
+
+    Example: ledgerfed key list --dir ledgerfed-node
+    """
+    from ledgerfed_api.readers import ALL, ROOT, key_holders
+
+    from ledgerfed.display.text import in_columns, visible
+
+    root = require_founded(directory).config.name
+    keys, rows = [], [("name", "role", "predictions", "exact statistics", "studies")]
+    for holder in key_holders(directory):
+        scope = holder.scope
+        studies = sorted(root if name == ROOT else name for name in scope.studies - {ALL})
+        keys.append(
+            {
+                "reader": holder.name,
+                "role": holder.role.value,
+                "service": scope.is_service,
+                "exact": scope.is_exact,
+                "studies": studies,
+                "all_studies": ALL in scope.studies,
+            }
+        )
+        predictions, exact = ("yes" if gets else "no" for gets in (scope.is_service, scope.is_exact))
+        rows.append(
+            (visible(holder.name), holder.role.value, predictions, exact, ", ".join(studies) or "all")
+        )
+    lines = (
+        in_columns(zip(*rows, strict=True))
+        if keys
+        else ["There is no key; `ledgerfed key reader NAME` issues one."]
+    )
+    emit({"keys": keys}, as_json=as_json, lines=lines)
 
 
 @key_app.command("link")

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from ledgerfed_api import Settings
     from uvicorn import Server
 
+    from ledgerfed.audit.study import Study
     from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.node.runtime.storage.indexing import Indexing
@@ -299,10 +300,10 @@ def _following(app: FastAPI, indexing: Indexing, file: FederationFile, *, of_nod
             block = block_of(connection, transaction)
         return LedgerReader(asked(), file.federation).observe(block or EMPTY, transaction)
 
-    def report(ending: str) -> bytes:
+    def report(ending: str, screen: Callable[[Study], Study] | None = None) -> bytes:
         live = None if indexing.watch.sight().is_away else indexing.source.url
         with chain_of(consortium_home(store.directory), live, or_copy=True) as url:
-            return report_for_page(url, store, file, ending)
+            return report_for_page(url, store, file, ending, screen)
 
     app.state.balances = Balances(asked)
     app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(observed)

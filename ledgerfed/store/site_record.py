@@ -1,4 +1,4 @@
-"""The site's record of who signed or downloaded what, and when. It never leaves the site.
+"""The site's record of who signed, released, viewed or downloaded what, and when. It never leaves the site.
 
 Rules:
 - a directory with a `site.toml` keeps one; entries are appended, one JSON object a line;
@@ -25,6 +25,9 @@ from ledgerfed.store.site_setup import has_setup
 from ledgerfed.store.study_folders import consortium_home
 
 FILE: Final = "record.jsonl"
+DOWNLOAD, VIEW, RELEASE, HOLD = "download", "view", "release", "hold"
+UNSIGNED: Final = (DOWNLOAD, VIEW, RELEASE, HOLD)
+"""The actions that change nothing of what the site has signed."""
 _ACTOR: Final[ContextVar[Mapping[str, str] | None]] = ContextVar("actor", default=None)
 
 
@@ -36,6 +39,11 @@ def acting(**about: str | None) -> Iterator[None]:
         yield
     finally:
         _ACTOR.reset(token)
+
+
+def acting_person() -> str:
+    """Return whom an entry of this context names."""
+    return (_ACTOR.get() or {}).get("person") or _account()
 
 
 def note(directory: Path, action: str, study: str, **more: Any) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import gzip
 from collections.abc import Callable, Coroutine, Mapping
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from hashlib import sha256
 from importlib.resources import files
 from pathlib import PurePath
@@ -30,6 +30,7 @@ from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.showcase import demo_bar, showcase_of
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
+from ledgerfed_api.studies import held_in_words
 from ledgerfed_api.study_directory import page_of
 from ledgerfed_api.view import Desk
 
@@ -91,6 +92,7 @@ def rendered(
         "study_page": is_study_of_many and top_of(request.scope) + page_of(directory, frame["federation"]),
         "stream": frame["contract"] and f"{base}/v1/federations/{frame['contract']}/events",
         "banner": f"{base}/banner",
+        "held_results": partial(held_in_words, request),
         "concerns": banner_concerns(request, desk),
     }
     if is_study(directory):  # this site's name for it may have a suffix

@@ -15,7 +15,13 @@ from ledgerfed_api.pages.answering import Reply, answered, require_member
 from ledgerfed_api.routes.parameters import StudyName
 
 _LINES: Final[dict[str, Any]] = {
-    "schema": {"type": "object", "properties": {"lines": {"type": "array", "items": {"type": "string"}}}},
+    "schema": {
+        "type": "object",
+        "properties": {
+            "lines": {"type": "array", "items": {"type": "string"}},
+            "checked": {"type": "string"},
+        },
+    },
     "example": {"lines": ["your table fits the plan"]},
 }
 

@@ -7,13 +7,12 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from fastapi import APIRouter, Query, Request
+from fastapi import APIRouter, Query
 from fastapi.responses import Response
 from pydantic import Field
 
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.round_metrics import STAGES, RoundMetrics, in_json
-from ledgerfed_api.access import require_reader
 from ledgerfed_api.networks import require_network
 from ledgerfed_api.own_metrics import metrics_of
 from ledgerfed_api.paging import Key, PageAsked, cut_list
@@ -49,14 +48,12 @@ class History(Page):
 
 @router.get("/v1/history", response_model=History, summary="The metrics of the member's client, by round")
 def list_history(
-    request: Request,
     desk: DeskOf,
     asked: PageAsked,
     stage: Annotated[Stage | None, Query(description="Only this stage")] = None,
     first: Annotated[int, Query(ge=0, lt=1 << 32, description="Only from this round on")] = 0,
 ) -> Response:
-    """Of `fit`, and of `evaluate` on each certified model. Only on its machine, or with a reader's key."""
-    require_reader(request, desk.settings.workspace, "a client's metrics")
+    """Of `fit`, and of `evaluate` on each certified model. Only on its machine, or with a service's key."""
     with desk.newest() as view:
         require_network(view)
         kept = metrics_of(view)
@@ -69,7 +66,7 @@ def list_history(
             next=page.next,
             meta=view.meta(),
         )
-    return Response(answer.model_dump_json(), media_type=JSON, headers={"Cache-Control": "no-store"})
+    return Response(answer.model_dump_json(), media_type=JSON)
 
 
 def _key(entry: RoundMetrics) -> Key:

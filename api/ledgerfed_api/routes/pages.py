@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from threading import Lock
 from typing import Annotated, Any, Literal
 
@@ -13,8 +14,9 @@ from fastapi.responses import HTMLResponse, JSONResponse, Response
 
 from ledgerfed.audit.updates import RowVerdict
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed_api.access import base_of, may_get_report, may_read, person_of, require_home, require_reader
+from ledgerfed_api.access import base_of, may_get_report, may_read, person_of
 from ledgerfed_api.access import is_at_home as is_at_home  # a release had it here
+from ledgerfed_api.access import require_home as require_home  # the same
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
@@ -28,7 +30,9 @@ from ledgerfed_api.paging import WholeAsked
 from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.present_forecasts import forecasts_page, models_page
 from ledgerfed_api.replies import JSON
+from ledgerfed_api.rights import Content
 from ledgerfed_api.routes.parameters import ROUND_PATTERN, DeskOf, StudyName, member_of
+from ledgerfed_api.studies import study_for
 from ledgerfed_api.view import Desk
 
 router = APIRouter(route_class=PageRoute)
@@ -164,21 +168,25 @@ def show_trail(
         context = page.trail(kind or None, number, place, node=node, verdict=verdict or None)
         is_narrowed = kind or after or context["filters"]
         context["signed"] = [] if is_narrowed else signed_events(request, desk)
+        context["has_bundle"] = person_of(request).may(
+            Content.EXACT if page.view.has_plan else Content.UPDATES
+        )
         context["reports"] = _writes_reports(request) is not None
         return _rendered(request, page, "trail.html", context)
 
 
 @router.get("/report.{ending}", summary="The audit report", **_file("application/pdf", "text/html"))
 def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
-    """The audit report as of now; it takes some time, so only a custodian or the node's account can ask."""
+    """The audit report as of now; it takes some time, so only the member and a site's people can ask."""
     write = _writes_reports(request)
     if write is None:
         raise NotFoundError(
-            "reports are written here only for the node's account and whoever has signed in (`ledgerfed key "
-            "link`), while the server follows the chain; `ledgerfed audit report` writes one, too"
+            "reports are written here only while the server follows the chain; `ledgerfed audit report` "
+            "writes one, too"
         )
     with _WRITING:
-        body = write(ending)
+        is_screened = person_of(request).reads_released
+        body = write(ending, partial(study_for, request)) if is_screened else write(ending)
     shown = {"Content-Disposition": f'attachment; filename="report.{ending}"'}
     kind = "application/pdf" if ending == "pdf" else "text/html"
     return Response(body, media_type=kind, headers={**HEADERS, **shown})
@@ -189,7 +197,6 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
     """The member's own series; for a custodian, or the node's account."""
     from ledgerfed_api.pages.forecasts import newest
 
-    require_home(request, "forecasts")
     refuse_plug_in_at(desk)
     with _page(request, desk) as page:
         return _rendered(request, page, "forecasts.html", newest(desk.settings.workspace))
@@ -204,12 +211,11 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
     **_OWN,
 )
 def get_forecasts(request: Request, desk: DeskOf, page: WholeAsked) -> Response:
-    """A row for each series and time. Only on the member's machine, or with a reader's key.
+    """A row for each series and time. Only on the member's machine, or with a service's key.
 
     These are the node's stored forecasts. With `horizon`, `level` or `series`, they are made for each
     request, as `ledgerfed forecast` makes them.
     """
-    require_reader(request, desk.settings.workspace, "forecasts")
     refuse_plug_in_at(desk)
     asked = Asked.of(request.query_params.multi_items())
     return _json(forecasts_page(forecasts_document(desk.settings.workspace, asked), desk.cursors, page))
@@ -224,8 +230,7 @@ def get_forecasts(request: Request, desk: DeskOf, page: WholeAsked) -> Response:
     **_OWN,
 )
 def get_forecast_models(request: Request, desk: DeskOf, page: WholeAsked) -> Response:
-    """For the same parameters as /v1/forecasts. Only on the member's machine, or with a reader's key."""
-    require_reader(request, desk.settings.workspace, "forecasts")
+    """For the same parameters as /v1/forecasts. Only on the member's machine, or with a service's key."""
     refuse_plug_in_at(desk)
     asked = Asked.of(request.query_params.multi_items())
     return _json(models_page(models_document(desk.settings.workspace, asked), desk.cursors, page))
@@ -271,15 +276,12 @@ def show_risks(
     ] = None,
 ) -> Response:
     """The member's own patients or machines, highest risk first; for a custodian, or the node's account."""
-    require_home(request, "risks")
     refuse_plug_in_at(desk)
     context = ranked_list(
         request.app.state.risks, search.strip(), start, everybody=everybody, of_round=of_round
     )
     with _page(request, desk) as page:
-        answer = _rendered(request, page, "risks.html", context)
-    answer.headers["Cache-Control"] = "no-store"
-    return answer
+        return _rendered(request, page, "risks.html", context)
 
 
 @router.get("/docs", summary="Page: this description", **_PAGE)
@@ -309,7 +311,7 @@ def _json(document: dict[str, Any]) -> Response:
     return Response(json.dumps(document, separators=(",", ":")), media_type=JSON, headers=HEADERS)
 
 
-def _writes_reports(request: Request) -> Callable[[str], bytes] | None:
+def _writes_reports(request: Request) -> Callable[..., bytes] | None:
     """Return what writes a report of the given kind, None where nobody may ask for it."""
     return request.app.state.report if may_get_report(request) else None
 

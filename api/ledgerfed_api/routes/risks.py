@@ -9,7 +9,6 @@ from fastapi.responses import Response
 from pydantic import BaseModel
 
 from ledgerfed.errors import ConflictError
-from ledgerfed_api.access import require_reader
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.own_risks import LEVEL, OwnRisks
 from ledgerfed_api.paging import PageAsked, cut_in_order
@@ -28,7 +27,6 @@ EXAMPLE: Final = {
 
 
 def _require_own_risks(request: Request) -> None:
-    require_reader(request, request.app.state.desk.settings.workspace, "risks")
     refuse_plug_in_at(request.app.state.desk)
 
 
@@ -70,7 +68,7 @@ def list_risks(
     number: Round = None,
     level: LevelQuery = None,
 ) -> Response:
-    """Each unit of the member's files at its newest time. Only on its machine, or with a reader's key."""
+    """Each unit of the member's files at its newest time. Only on its machine, or with a service's key."""
     ranking = own.ranking(number, level or LEVEL)
 
     def wanted(risk: RankedRisk) -> bool:
@@ -96,12 +94,12 @@ def predict_risks(
     number: Round = None,
     level: LevelQuery = None,
 ) -> Response:
-    """Nothing is stored, and no file can be named. Only on the member's machine, or with a reader's key."""
+    """Nothing is stored, and no file can be named. Only on the member's machine, or with a service's key."""
     if level is not None and "level" in asked.model_fields_set and level != asked.level:
         raise ConflictError(f"the level is {level:g} in the query and {asked.level:g} in the body; keep one")
     return _private(own.predict(asked.model_copy(update={"level": level or asked.level}), number))
 
 
 def _private(document: BaseModel) -> Response:
-    headers = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
+    headers = {"X-Content-Type-Options": "nosniff"}
     return Response(document.model_dump_json(), media_type=JSON, headers=headers)
