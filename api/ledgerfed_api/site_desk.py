@@ -2,7 +2,9 @@
 
 Rules:
 - a request names a data set, and never a path or a query;
-- one request signs at a time. The newest one that was carried out for a study is not carried out again;
+- one request signs at a time. The newest one that was carried out for a study is not carried out again,
+  unless the data that it names have changed;
+- a signature with the hash of a check takes only the plan, mapping and rows of that check;
 - only a running node signs, and never for a study that runs a member's code.
 
 Internal: it may change in any release.
@@ -14,7 +16,7 @@ import hashlib
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
@@ -22,6 +24,7 @@ from urllib.parse import quote
 from fastapi import Request
 from pydantic import BaseModel
 
+from ledgerfed.data.tables.consistent_read import consistent_read
 from ledgerfed.errors import (
     ConfigurationError,
     ConflictError,
@@ -32,8 +35,10 @@ from ledgerfed.errors import (
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.sdk.consortium import Consortium, ConsortiumStudy
-from ledgerfed.sdk.datasets import MappedColumn, SiteData
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.drafts import TASKS, Drafts, FieldError, SavedDraft, about_field
+from ledgerfed.sdk.mappings import MappedColumn
+from ledgerfed.sdk.review import Review, is_as_recorded
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.store.site_record import acting, entries, note
 from ledgerfed.store.study_folders import consortium_home
@@ -44,6 +49,8 @@ from ledgerfed_api.problems import ForbiddenError
 
 _SIGNING: Final = threading.Lock()
 _SILENT: Final = ("progress", "analysis", "codebook", "disclosure")
+_LATER_FIELDS: Final[dict[str, Any]] = {"checked": True, "mapping": {"__all__": {"own_unit"}}}
+"""Left out of a request's digest, which so stays that of release 0.2.0; the data are compared besides."""
 
 
 class SiteDesk:
@@ -74,7 +81,8 @@ class SiteDesk:
     def shown(self, draft: SavedDraft) -> schemas.DraftItem:
         """Return a draft as REST gives it."""
         page = f"{top_of(self._request.scope)}/drafts/{draft.name}"
-        return schemas.DraftItem(**asdict(draft), digest=draft.digest, page=page)
+        fields = {key: value for key, value in asdict(draft).items() if key != "revision"}
+        return schemas.DraftItem(**fields, digest=draft.digest, page=page)
 
     def save(self, given: schemas.NewDraft) -> SavedDraft:
         """Check and keep a draft."""
@@ -82,49 +90,49 @@ class SiteDesk:
             plan = given.plan if isinstance(given.plan, str) else toml_text(given.plan)
         fields = given.model_dump() | {"plan": plan, "author": self._person, "time": int(time.time())}
         with _SIGNING:
-            self.drafts.save(draft := SavedDraft(**fields))
-        return draft
+            return self.drafts.save(SavedDraft(**fields))
 
     def check_draft(self, name: str, given: schemas.DraftCheck) -> schemas.Checked:
         """Return what a proposal of the draft would say, or why it would be refused."""
         draft = self.drafts.named(name)
+        if given.digest is not None:
+            draft.require_digest(given.digest)
         try:
-            with draft.keywords() as keywords:
-                made = self.site.draft(name, draft.data, mapped=self._of(draft, given.mapping), **keywords)
+            with draft.keywords() as keywords, consistent_read():
+                mapped = self._of(draft, given.mapping)
+                review = self.site.review(name, draft.data, purpose=draft.purpose, mapped=mapped, **keywords)
+                if review.problem and not review.columns:
+                    review = replace(review, columns=draft.counts(self.data(draft.data), mapped))
         except LedgerFedError as error:
-            return schemas.Checked(fits=False, problem=str(error), columns=[], notes=self._notes)
-        return schemas.Checked(fits=True, problem=None, columns=[], notes=[*self._notes, *made.lines()])
+            review = Review(problem=str(error))
+        return self._checked(review)
 
     def propose(self, given: schemas.SignedDraft) -> schemas.Outcome:
         """Sign a draft."""
 
         def sign() -> None:
             draft = self.drafts.named(given.draft)
-            if draft.digest != given.digest:
-                raise ConflictError("the draft has changed since you read it; read it again")
+            draft.require_digest(given.digest)
             with draft.keywords() as keywords, acting(ethics=given.ethics, drafted_by=draft.author):
                 mapped = self._of(draft, given.mapping)
-                self.site.propose(draft.name, draft.data, purpose=draft.purpose, mapped=mapped, **keywords)
+                self.site.propose(
+                    draft.name,
+                    draft.data,
+                    purpose=draft.purpose,
+                    mapped=mapped,
+                    checked=given.checked,
+                    **keywords,
+                )
             self.drafts.discard(draft.name)
 
         return self._once(given.draft, "propose", given, sign)
 
     def check(self, name: str, given: schemas.DataCheck) -> schemas.Checked:
         """Return whether a data set fits a study, with the counts of its columns."""
-        study, mapped, counts = self._plain(name), _mapped(given.mapping), []
+        study = self._plain(name)
         with about_field("data"):
             self.data(given.data)
-        try:
-            counts = [schemas.ColumnCounts(**asdict(one)) for one in study.counts(given.data, mapped)]
-            view = study.show(given.data, mapped=mapped, **_columns(given))
-        except LedgerFedError as error:
-            return schemas.Checked(fits=False, problem=str(error), columns=counts, notes=self._notes)
-        problem, said = (None, ()) if view.table is None else (view.table.problem, view.table.notes)
-        notes = [*said, *(view.site.brief_lines() if view.site else ()), *self._notes]
-        notes += [f"your approval shows all members this rule from your cases: {one}" for one in view.rules]
-        return schemas.Checked(
-            fits=not problem, problem=problem, columns=counts, notes=[*dict.fromkeys(notes)]
-        )
+        return self._checked(study.review(given.data, mapped=_mapped(given.mapping), **_columns(given)))
 
     def approve(self, name: str, given: schemas.Approval) -> schemas.Outcome:
         """Sign an approval."""
@@ -140,12 +148,16 @@ class SiteDesk:
                 raise InvalidValueError("a first approval names its data set; choose one")
         terms: dict[str, Any] = {"least": given.least, "expose": given.expose, **_columns(given)}
         mapped = _mapped(given.mapping) if given.data else None
-        return self._once(
-            name,
-            "approve",
-            given,
-            lambda: study.approve(given.data, mapped=mapped, ethics=given.ethics, **terms),
-        )
+
+        def sign() -> None:
+            study.approve(given.data, mapped=mapped, ethics=given.ethics, checked=given.checked, **terms)
+
+        def has_same_data(entry: dict[str, Any]) -> bool:
+            if given.checked != entry.get("checked"):
+                return False
+            return "rows" not in entry or is_as_recorded(self.home, entry, given.data, mapped, **terms)
+
+        return self._once(name, "approve", given, sign, has_same_data)
 
     def act(
         self, name: str, action: str, given: BaseModel | None, does: Callable[[ConsortiumStudy], object]
@@ -162,6 +174,17 @@ class SiteDesk:
         if kind not in _SILENT:
             self._notes.append(detail)
 
+    def _checked(self, review: Review) -> schemas.Checked:
+        return schemas.Checked(
+            fits=review.problem is None,
+            problem=review.problem,
+            columns=[schemas.ColumnCounts(**asdict(count)) for count in review.columns],
+            notes=[*dict.fromkeys([*self._notes, *review.notes])],
+            brief=[schemas.BriefLine(question=key, answer=text) for key, text in review.brief.items()],
+            weakened=[*review.weakened],
+            checked=review.checked,
+        )
+
     def _plain(self, name: str) -> ConsortiumStudy:
         study = self.site.studies[name]
         if (task := study.status.task) not in TASKS:
@@ -175,23 +198,30 @@ class SiteDesk:
         return self.data(draft.data).remembered(draft.wanted(self.home)) if mapped is None else mapped
 
     def _once(
-        self, name: str, action: str, given: BaseModel | None, does: Callable[[], object]
+        self,
+        name: str,
+        action: str,
+        given: BaseModel | None,
+        does: Callable[[], object],
+        has_same_data: Callable[[dict[str, Any]], bool] = lambda _: True,
     ) -> schemas.Outcome:
         if self._request.app.state.answer is None:
             raise ConflictError("this server only reads; the page of the running node signs")
-        said = f"{action} {given.model_dump_json() if given else ''}"
+        said = f"{action} {given.model_dump_json(exclude=_LATER_FIELDS) if given else ''}"
         digest = hashlib.sha256(said.encode()).hexdigest()
         with _SIGNING, acting(person=self._person):
-            done = (one.get("request") for one in reversed(entries(self.home)) if _has_signed(one, name))
-            is_repeated = next(done, None) == digest and name in self.site.studies
-            if not is_repeated:
-                try:
+            signed = [entry for entry in entries(self.home) if _has_signed(entry, name)]
+            newest = signed[-1] if signed else {}
+            is_same_request = newest.get("request") == digest and name in self.site.studies
+            try:
+                is_repeated = is_same_request and has_same_data(newest)
+                if not is_repeated:
                     with acting(request=digest):
                         does()
-                except (FieldError, ConflictError, NotFoundError):
-                    raise
-                except (ConfigurationError, InvalidValueError) as error:
-                    raise InvalidValueError(f"Nothing was signed: {error}") from error
+            except (FieldError, ConflictError, NotFoundError):
+                raise
+            except (ConfigurationError, InvalidValueError) as error:
+                raise InvalidValueError(f"Nothing was signed: {error}") from error
         study = self.site.studies[name].status
         return schemas.Outcome(
             study=name,
@@ -212,7 +242,7 @@ class SiteDesk:
 
 
 def _has_signed(entry: dict[str, Any], study: str) -> bool:
-    return entry.get("study") == study and entry.get("action") != "download"
+    return entry.get("study") == study and ("request" in entry or "answer" in entry)
 
 
 def _mapped(given: list[schemas.ColumnMapping] | None) -> tuple[MappedColumn, ...] | None:

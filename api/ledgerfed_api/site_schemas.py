@@ -15,6 +15,12 @@ Name = Annotated[str, Field(max_length=200)]
 Names = Annotated[list[Name], Field(max_length=1024)]
 Least = Annotated[int | None, Field(ge=2, le=1024, description="The fewest members with which it runs")]
 Ethics = Annotated[str, Field(max_length=200, description="An ethics reference, for the site's record")]
+CheckHash = Annotated[
+    str | None,
+    Field(
+        max_length=200, description="What the check returned; other rows, mapping or plan are then refused"
+    ),
+]
 _HASH = "0" * 64
 
 
@@ -23,20 +29,23 @@ def _like(**example: Any) -> ConfigDict:
 
 
 class ColumnMapping(BaseModel):
-    """The site's own `column` for one of the study's."""
+    """The site's own `column` for one of the study's; it adds to IT's settings of that column."""
 
     model_config = _like(table="statistics", name="sex", column="GENDER", codes={"1": "M", "2": "F"})
     table: Name = Field(description="`statistics`, or for risks `outcomes` or a modality")
     name: Name
-    column: Name
+    column: Name = Field(description="An empty one is refused")
     codes: dict[Name, Name] = Field({}, max_length=200, description="How each of its values is read")
     missing: list[float] = Field([], max_length=50, description="Numbers that stand for a missing value")
     factor: float = Field(1.0, description="Numbers become factor times themselves, plus offset")
     offset: float = 0.0
+    own_unit: bool = Field(
+        default=False, description="Factor and offset replace IT's even if they are 1 and 0"
+    )
 
 
 Mapped = Annotated[
-    list[ColumnMapping] | None, Field(max_length=1000, description="Default: what the data set remembers")
+    list[ColumnMapping] | None, Field(max_length=4000, description="Default: what the data set remembers")
 ]
 
 
@@ -64,6 +73,7 @@ class SignedDraft(BaseModel):
     digest: Name = Field(description="That of the draft as it was read; a changed draft is refused")
     mapping: Mapped = None
     ethics: Ethics = ""
+    checked: CheckHash = None
 
 
 class DraftCheck(BaseModel):
@@ -71,6 +81,9 @@ class DraftCheck(BaseModel):
 
     model_config = _like(mapping=[])
     mapping: Mapped = None
+    digest: Name | None = Field(
+        None, description="That of the draft as it was read; a changed one is refused"
+    )
 
 
 class DataCheck(BaseModel):
@@ -91,6 +104,7 @@ class Approval(DataCheck):
     least: Least = None
     expose: Names = Field([], description="Members whose figures a difference from an earlier study may show")
     ethics: Ethics = ""
+    checked: CheckHash = None
 
 
 class Refusal(BaseModel):
@@ -173,6 +187,13 @@ class ColumnCounts(Schema):
     problem: str | None
 
 
+class BriefLine(Schema):
+    """One of the five lines on which a site decides."""
+
+    question: str
+    answer: str
+
+
 class Checked(Schema):
     """Whether a signature would be taken. Nothing was signed."""
 
@@ -180,6 +201,9 @@ class Checked(Schema):
     problem: str | None
     columns: list[ColumnCounts]
     notes: list[str]
+    brief: list[BriefLine] = Field(description="The five lines; they may be lacking unless it `fits`")
+    weakened: list[str] = Field(description="Controls on what is released that are weaker than the defaults")
+    checked: str = Field(description="If it `fits`, the hash of plan, mapping and rows, for the signature")
 
 
 class Outcome(Schema):
@@ -204,6 +228,7 @@ class RecordEntry(Schema):
     data: str = ""
     mapping: str = ""
     rows: str = ""
+    checked: str = Field(default="", description="The hash of the check, if the signature has taken one")
     proposal: str = ""
     answer: str = ""
     what: str = ""
@@ -236,7 +261,15 @@ EXAMPLES: Final[dict[str, dict[str, Any]]] = {
     "DataSetColumns": _DATA_SET | {"tables": {"outcomes": {"age": "number", "sex": "text"}}},
     "DraftItem": _DRAFT,
     "DraftList": {"items": [_DRAFT], **_LAST_PAGE},
-    "Checked": {"fits": True, "problem": None, "columns": [_COUNTS], "notes": []},
+    "Checked": {
+        "fits": True,
+        "problem": None,
+        "columns": [_COUNTS],
+        "notes": [],
+        "brief": [{"question": "What is read", "answer": "one table, in all its rows: age"}],
+        "weakened": [],
+        "checked": _HASH,
+    },
     "Outcome": {
         **{"study": "relapse", "state": "proposed", "detail": "2 of 4 have approved"},
         **{"repeated": False, "notes": [], "page": "/studies/relapse"},

@@ -6,10 +6,10 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from typing import Final
 
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, release_in_words
+from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
 from ledgerfed.protocol.plan_words import further_sums_in_words
@@ -30,7 +30,8 @@ class Disclosure:
 
     `cases` is what `min_cases` counts under secure sums. `holds` returns what leaves a member in any privacy
     mode, and `cohort` the least number of patients, rows or series that the rules put behind it. `at_worst`
-    returns the most that its readers can learn without noise.
+    returns the most that its readers can learn without noise, and `weakened` the controls on what is
+    released that are weaker than the defaults.
     """
 
     terms: Callable[[FederationConfig], Mapping[str, int]]
@@ -39,6 +40,7 @@ class Disclosure:
     cases: str = "rows"
     holds: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
     cohort: Callable[[FederationConfig], int] = lambda _: 1
+    weakened: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
 
 
 def _least_series(config: FederationConfig) -> dict[str, int]:
@@ -176,6 +178,26 @@ def _least_in_cell(config: FederationConfig) -> int:
     return max(1, plan.min_cell) if isinstance(plan, AnalysisPlan) and config.privacy is not None else 1
 
 
+def _weakened_controls(config: FederationConfig) -> Iterator[str]:
+    plan = config.plan
+    if not isinstance(plan, AnalysisPlan):
+        return
+    effects = {
+        "min_cell": f"only counts below {plan.min_cell} are redacted"
+        if plan.min_cell > 1
+        else "no count is redacted",
+        "round_to": "no count is rounded" if plan.round_to == 1 else "counts are rounded less",
+    }
+    if plan.regressions:
+        effects["rows_per_column"] = "models are released from fewer rows"
+        effects["min_sites"] = "the spread between sites is released from fewer sites"
+    defaults = {field.name: field.default for field in fields(plan)} | {"round_to": ROUND_TO}
+    for name, effect in effects.items():
+        value = getattr(plan, name)
+        if value is not None and value < defaults[name]:
+            yield f"{effect} ({name} is {value}, not {defaults[name]})"
+
+
 def _worst_of_series(config: FederationConfig) -> str:
     if config.min_series > 1:
         return "a dishonest member may work out values of single series"
@@ -212,6 +234,10 @@ DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
         terms=_gossip, at_worst=_worst_of_vectors, when_open=_about_vectors, holds=_of_vectors
     ),
     Exchange.SUM: Disclosure(
-        terms=_least_cells, when_open=_about_answers, holds=_of_answers, cohort=_least_in_cell
+        terms=_least_cells,
+        when_open=_about_answers,
+        holds=_of_answers,
+        cohort=_least_in_cell,
+        weakened=_weakened_controls,
     ),
 }

@@ -5,6 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 
@@ -19,6 +20,12 @@ class WantedColumn:
     name: str
     expects: str = ""
     levels: tuple[str, ...] = ()
+
+    @property
+    def unit(self) -> str:
+        """What follows the range that it `expects`, such as "years" in "18 to 100 years"; or nothing."""
+        match = re.fullmatch(r"\S+ to \S+ (.+)", self.expects)
+        return match[1] if match and not self.levels else ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Unpack
 
+from ledgerfed.data.tables.consistent_read import consistent_read
 from ledgerfed.errors import ConflictError, NotFoundError, WaitTimeoutError
 from ledgerfed.membership.studies.book import StudyBook
-from ledgerfed.membership.studies.genesis import planned_configuration
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.results import open_member
@@ -26,7 +27,6 @@ from ledgerfed.node.runtime.studies.answering import (
 )
 from ledgerfed.node.runtime.studies.choosing import named_directory
 from ledgerfed.node.runtime.studies.condition import StudyState
-from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.overview import (
     Part,
     StudySummary,
@@ -34,12 +34,13 @@ from ledgerfed.node.runtime.studies.overview import (
     study_overview,
     summary_named,
 )
-from ledgerfed.node.runtime.task import task_for
+from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
+from ledgerfed.sdk.review import Review, count_columns, review_approval, review_proposal
 from ledgerfed.sdk.signature import with_keywords
-from ledgerfed.sdk.studies import Draft, Mapped, contribution_of, draft, propose, with_data_set
+from ledgerfed.sdk.studies import Draft, Mapped, as_checked, contribution_of, draft, propose, with_data_set
 from ledgerfed.sdk.study_view import StudyView, study_view
 from ledgerfed.sdk.values import file_errors, source_of
 from ledgerfed.store.site_record import acting, note
@@ -91,40 +92,50 @@ class ConsortiumStudy:
             return study_view(self._directory, self.name, self._tell, brought=brought, task=given["task"])
 
     @with_keywords
+    def review(self, data: Place = "", *, mapped: Mapped = None, **given: Unpack[ApproveKeywords]) -> Review:
+        """Return the five lines, this site's counts, and the hash `checked` for `approve`; sign nothing."""
+        return review_approval(self._directory, self.name, data, given, mapped, self._tell)
+
+    @with_keywords
     def approve(
-        self, data: Place = "", *, mapped: Mapped = None, ethics: str = "", **given: Unpack[ApproveKeywords]
+        self,
+        data: Place = "",
+        *,
+        mapped: Mapped = None,
+        ethics: str = "",
+        checked: str | None = None,
+        **given: Unpack[ApproveKeywords],
     ) -> StudySummary:
         """Take part with these files, as in `join`. Again, also after the start, it corrects where they are.
 
         `data` may name a data set, which then remembers how it is `mapped`. The `ethics` reference goes into
-        the site's record.
+        the site's record. With `checked` of a `review`, it takes only the rows and the mapping of that.
         Raises:
-            ConflictError: the study takes no approval, or the site's policy is against it.
+            ConflictError: the study takes no approval, the site's policy is against it, or the data have
+                changed since they were `checked`.
             LedgerFedError: the files do not fit; nothing is signed.
         """
-        with file_errors(), acting(ethics=ethics):
+        reading = nullcontext() if checked is None else consistent_read()
+        with file_errors(), acting(ethics=ethics, checked=checked), reading:
             require_approvable(self._directory, self.name)
-            brought = contribution_of(self._directory, self.name, data, given, mapped)
-            approve_study(self._directory, self.name, brought, self._tell)
+            with as_checked(checked):
+                brought = contribution_of(self._directory, self.name, data, given, mapped)
+            approve_study(self._directory, self.name, brought, self._tell, checked)
             if mapped:
-                SiteData.all(self._directory)[str(data)].remember(mapped)
+                SiteData.all(self._directory)[str(data)].remember(mapped, self.wanted())
         return self.status
 
     def wanted(self) -> tuple[WantedColumn, ...]:
         """Return the columns that the study reads, to which a data set's can be mapped."""
-        record = StudyBook(self._directory).named(self.name)
-        config = planned_configuration(record.proposal)
-        return task_for(config).wanted_columns(config) if may_load(record, None) else ()
+        return wanted_by(StudyBook(self._directory).named(self.name))
 
     def counts(self, data: str, mapped: Mapped = None) -> tuple[ColumnCount, ...]:
         """Return how many values of each wanted column a data set lacks, or has outside the codebook."""
-        config = planned_configuration(StudyBook(self._directory).named(self.name).proposal)
+        record = StudyBook(self._directory).named(self.name)
         with file_errors():
-            found, wanted = SiteData.all(self._directory)[data], self.wanted()
-            mapped = found.remembered(wanted) if mapped is None else mapped
-            named = found.keywords(mapped, ())
-            exact = task_for(config).column_counts(source_of(named["data"], named), config) if wanted else ()
-            return exact or found.empty_cells(wanted, mapped)
+            data_set = SiteData.all(self._directory)[data]
+            named = data_set.keywords(data_set.remembered(self.wanted()) if mapped is None else mapped, None)
+            return count_columns(record, source_of(named["data"], named), named.get("modalities", {}))
 
     def remove(self, member: str) -> StudySummary:
         """Vote to go on without a member; ConflictError: too few would be left, or a plan would halt."""
@@ -245,6 +256,15 @@ class Consortium:
             )
 
     @with_keywords
+    def review(
+        self, name: str, table: Place = "", *, purpose: str, mapped: Mapped = None, **given: OfPropose
+    ) -> Review:
+        """Return the five lines, this site's counts, and the hash `checked` for `propose`; sign nothing."""
+        return review_proposal(
+            self.directory, name, table, purpose=purpose, given=given, mapped=mapped, tell=self._tell
+        )
+
+    @with_keywords
     def propose(
         self,
         name: str,
@@ -253,23 +273,24 @@ class Consortium:
         purpose: str,
         mapped: Mapped = None,
         ethics: str = "",
+        checked: str | None = None,
         **given: OfPropose,
     ) -> ConsortiumStudy:
         """Propose a study, and approve it with this site's files; the task's keywords are those of `init`.
 
         Updates are hidden where the task can, unless `privacy` is "open". All members see the settings. They
         may start from those of a `predecessor`, or stand in a `file`. The study starts with at `least` so
-        many of those whom you `invite`, once all have answered or after so many `days`. `mapped` and `ethics`
-        are those of `ConsortiumStudy.approve`.
+        many of those whom you `invite`, once all have answered or after so many `days`. `mapped`, `ethics`
+        and `checked` are those of `ConsortiumStudy.approve`.
         Raises:
             ConflictError: the name is taken, or the site's policy is against it.
             LedgerFedError: a keyword, the settings or the files are wrong; nothing is signed.
         """
-        with file_errors(), acting(ethics=ethics):
+        with file_errors(), acting(ethics=ethics, checked=checked), as_checked(checked):
             place, named = with_data_set(self.directory, table, given, mapped)
-            made = propose(self.directory, name, place, purpose, named, self._tell)
+            made = propose(self.directory, name, place, purpose, named, self._tell, checked=checked)
             if mapped:
-                self.datasets[str(table)].remember(mapped)
+                self.datasets[str(table)].remember(mapped, self._study(made.name).wanted())
         for line in made.notes:
             self._tell("note", line)
         return self._study(made.name)

@@ -2,8 +2,8 @@
 
 Rules:
 - a name stands for its data set wherever a study's command takes a table;
-- a mapping is remembered for the data set, by the study's names, once it has been signed with. A later study
-  gets the entries for the columns that it wants;
+- a mapping lies over IT's column settings (`mappings`), and is remembered once it has been signed with
+  (`mapping_memory`);
 - a study keeps its own file of column settings, so a later mapping changes no study that runs.
 
 Internal: it may change in any release.
@@ -12,49 +12,29 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import hashlib
-import json
-import tomllib
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+import os
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, StoreError
-from ledgerfed.files import write_whole
-from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
+from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import read_toml, write_whole
+from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.node.runtime.studies.check_hash import settings_path
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.mapping_memory import MAPPINGS, MappingMemory
+from ledgerfed.sdk.mappings import MappedColumn, merge_settings, require_valid, setting_document
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.store.site_setup import DataSet, read_setup
 
 if TYPE_CHECKING:
+    from ledgerfed.data.modalities.column_settings import ColumnSettings
     from ledgerfed.data.tables.table import Table
 
-MAPPINGS: Final = "mappings"
 OUTCOMES: Final = "outcomes"
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class MappedColumn:
-    """The study's column `name` of a `table` is the site's `column`.
-
-    `codes` say how its values are read, those in `missing` are left out, and numbers become `factor` times
-    themselves plus `offset`.
-    """
-
-    table: str
-    name: str
-    column: str
-    codes: Mapping[str, str] = field(default_factory=dict)
-    missing: Sequence[float] = ()
-    factor: float = 1.0
-    offset: float = 0.0
-
-    def setting(self) -> dict[str, Any]:
-        """Return the entry of a file of column settings, without what changes nothing."""
-        given = {"values": dict(self.codes), "missing": [*self.missing], "offset": self.offset}
-        given |= {"name": self.name * (self.name != self.column), "factor": self.factor * (self.factor != 1)}
-        if not self.factor:
-            raise InvalidValueError(f"the factor of {self.name!r} is 0; give 1 to keep its unit")
-        return {key: value for key, value in given.items() if value}
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +75,8 @@ class SiteData:
         from ledgerfed.data.tables.read import read_table
 
         own = self.declared
-        return read_table(self.places[name], own.query or None, sheet=own.sheet or None, timed=False)
+        query = (own.query or name) if own.url else None
+        return read_table(self.places[name], query, sheet=own.sheet or None, timed=False)
 
     def columns(self) -> dict[str, dict[str, str]]:
         """Return each table's columns with their kinds; a folder of images or recordings has none."""
@@ -115,71 +96,81 @@ class SiteData:
         given["mapping"] = self._settings_file(mapping)
         return {"data": table[1], **{key: value for key, value in given.items() if value}}
 
-    def empty_cells(
-        self, wanted: Sequence[WantedColumn], mapping: Sequence[MappedColumn]
-    ) -> tuple[ColumnCount, ...]:
-        """Return the number of empty cells of those wanted columns that its tables have."""
-        own = {(one.table, one.name): one.column for one in mapping}
-        files = (name for name, place in self.places.items() if not Path(place).is_dir())
-        tables = {
-            name: self.table(name).columns for name in files if any(one.table == name for one in wanted)
-        }
-        found = (
-            (one, tables.get(one.table, {}).get(own.get((one.table, one.name), one.name))) for one in wanted
-        )
-        return tuple(
-            ColumnCount(one.table, one.name, len(column.cells), sum(not cell for cell in column.cells))
-            for one, column in found
-            if column is not None
-        )
+    def headings(self, table: str) -> list[str]:
+        """Return the columns of the table that a study calls so; none if that is a folder, or is not here."""
+        name = OUTCOMES if table == STATISTICS else table
+        place = self.places.get(name)
+        return [] if place is None or Path(place).is_dir() else [*self.table(name).columns]
 
-    def remembered(self, wanted: Iterable[WantedColumn]) -> tuple[MappedColumn, ...]:
-        """Return how these columns were last mapped; StoreError: the file of that is damaged."""
-        names = {(one.table, one.name) for one in wanted}
-        return tuple(one for one in self._remembered() if (one.table, one.name) in names)
+    def settings(self, table: str) -> ColumnSettings:
+        """Return IT's column settings of that table; a LedgerFedError: they are malformed."""
+        return read_settings(Source(self.places[OUTCOMES]), table)
 
-    def remember(self, mapping: Sequence[MappedColumn]) -> None:
-        """Keep a mapping for later studies, in place of earlier entries for the same names."""
-        kept = {(one.table, one.name): asdict(one) for one in (*self._remembered(), *mapping)}
-        (self.home / MAPPINGS).mkdir(exist_ok=True)
-        write_whole(self._memory, json.dumps([*kept.values()], indent=1).encode(), private=True)
+    def memory(self) -> MappingMemory:
+        """Return the mappings that it remembers now."""
+        return MappingMemory(self.home, self.name)
 
-    @property
-    def _memory(self) -> Path:
-        return self.home / MAPPINGS / f"{self.name}.json"
+    def remembered(self, wanted: Sequence[WantedColumn]) -> tuple[MappedColumn, ...]:
+        """Return how these columns were last mapped.
 
-    def _remembered(self) -> list[MappedColumn]:
-        try:
-            written = json.loads(self._memory.read_bytes()) if self._memory.exists() else []
-            return [MappedColumn(**one) for one in written]
-        except (OSError, ValueError, TypeError) as error:
-            raise StoreError(f"{self._memory} cannot be read ({error}); delete it, and map anew") from error
+        Raises:
+            InvalidValueError: that was for another unit, or other levels.
+            StoreError: the file of that is damaged.
+        """
+        memory, columns = self.memory(), distinct_columns(wanted)
+        if reasons := [*filter(None, map(memory.why_asked_again, columns))]:
+            raise InvalidValueError(
+                f"{'; '.join(reasons)}; map it anew on the study's page, or give a mapping"
+            )
+        return tuple(filter(None, map(memory.find, columns)))
+
+    def remember(self, mapping: Sequence[MappedColumn], wanted: Sequence[WantedColumn] = ()) -> None:
+        """Keep a mapping for later studies whose columns are like the `wanted` ones."""
+        self.memory().add(mapping, distinct_columns(wanted))
 
     def _settings_file(self, mapping: Sequence[MappedColumn]) -> str:
-        """Return the path of a file with the mapping, over the settings beside the table; or nothing."""
+        """Return the path of a file with the mapping over IT's settings; nothing if it changes none."""
         from ledgerfed.data.modalities.column_settings import column_settings
-        from ledgerfed.data.tables.read import settings_beside
 
-        taken: dict[tuple[str, str], MappedColumn] = {}
-        for one in mapping:
-            if (other := taken.setdefault((one.table, one.column), one)) is not one:
-                raise InvalidValueError(
-                    f"the column {one.column!r} is chosen for both {other.name!r} and {one.name!r}; choose "
-                    "another for one of them"
-                )
-        if not any(one.setting() for one in mapping):
-            return ""
+        require_valid(mapping)
+        changed = {}
+        for table in dict.fromkeys(entry.table for entry in mapping):
+            declared, entries = self.settings(table), [entry for entry in mapping if entry.table == table]
+            merged = merge_settings(declared, entries, partial(self.headings, table))
+            if merged != declared or any(entry.name != entry.column for entry in entries):
+                changed[table] = {column: setting_document(setting) for column, setting in merged.items()}
+                column_settings(changed[table], "the mapping")
         place = self.places[OUTCOMES]
-        beside = None if "://" in place else settings_beside(Path(place))
-        document = {} if beside is None else tomllib.loads(beside.read_text("utf-8-sig"))
-        for one in (one for one in mapping if one.setting()):
-            document.setdefault(one.table, {})[one.column] = one.setting()
-            column_settings({one.column: one.setting()}, f"the mapping of {one.name!r}")
+        is_link = os.path.islink(place)  # a node reads the link's target, and finds no settings beside that
+        if not changed and not (is_link and _settings_document(Source(place))):
+            return ""
+        document = _settings_document(Source(place)) | changed
         text = toml_text(document).encode()
         path = self.home.absolute() / MAPPINGS / f"{self.name}-{hashlib.sha256(text).hexdigest()[:12]}.toml"
         path.parent.mkdir(exist_ok=True)
-        write_whole(path, text, private=True)
+        if not path.exists() or path.read_bytes() != text:  # another request may be watching it
+            write_whole(path, text, private=True)
         return str(path)
+
+
+def distinct_columns(wanted: Iterable[WantedColumn]) -> list[WantedColumn]:
+    """Return each column once; a plan may have that of visits in its codebook too."""
+    first: dict[tuple[str, str], WantedColumn] = {}
+    for column in wanted:
+        first.setdefault((column.table, column.name), column)
+    return [*first.values()]
+
+
+def read_settings(source: Source, table: str) -> ColumnSettings:
+    """Return the column settings of one of a site's tables; a LedgerFedError: they are malformed."""
+    from ledgerfed.data.modalities.column_settings import column_settings
+
+    return column_settings(_settings_document(source).get(table, {}), f"{settings_path(source)}, [{table}]")
+
+
+def _settings_document(source: Source) -> dict[str, Any]:
+    path = settings_path(source)
+    return read_toml(path, "correct it") if path is not None and path.is_file() else {}
 
 
 def _kinds(table: Table) -> dict[str, str]:

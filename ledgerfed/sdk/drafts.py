@@ -10,6 +10,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
+import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field, replace
@@ -21,13 +22,15 @@ from ledgerfed.errors import ConflictError, InvalidValueError, LedgerFedError, N
 from ledgerfed.files import write_whole
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of as study_settings
-from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
 from ledgerfed.node.runtime.studies.answering import Offer, invited_to
 from ledgerfed.node.runtime.studies.mail import DRAFTS
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.options import Scope, Setting, settings_of
 from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.mappings import MappedColumn
+from ledgerfed.sdk.values import source_of
 from ledgerfed.store.site_setup import NAME
 
 TASKS: Final = (STATISTICS, RISK, FORECAST)
@@ -66,6 +69,7 @@ class SavedDraft:
     """The arguments of `Consortium.propose` as an `author` has drafted them at a Unix `time`.
 
     `plan` is the TOML of a statistics plan. `settings` are a task's declared ones, and ROLES_OF_COLUMNS.
+    The `revision` tells a draft that was changed and put back from the first; release 0.2.0 has stored none.
     """
 
     name: str
@@ -80,11 +84,25 @@ class SavedDraft:
     days: float = 14.0
     author: str = ""
     time: int = 0
+    revision: str = field(default_factory=lambda: secrets.token_hex(16))
 
     @property
     def digest(self) -> str:
-        """The SHA-256 of what is drafted, so that a custodian signs what was shown."""
-        return hashlib.sha256(json.dumps(asdict(replace(self, time=0)), sort_keys=True).encode()).hexdigest()
+        """The SHA-256 of this revision, so that a custodian signs what was shown."""
+        text = json.dumps([self.content, self.time, self.revision]) if self.revision else self.content
+        return hashlib.sha256(text.encode()).hexdigest()
+
+    @property
+    def content(self) -> str:
+        """What is drafted, whenever it was, as JSON."""
+        document = asdict(replace(self, time=0))
+        del document["revision"]
+        return json.dumps(document, sort_keys=True)
+
+    def require_digest(self, digest: str) -> None:
+        """Raise ConflictError unless this is the revision that somebody has read."""
+        if digest != self.digest:
+            raise ConflictError("the draft has changed since you read it; load it anew, and read it again")
 
     def wanted(self, home: Path) -> tuple[WantedColumn, ...]:
         """Return the columns that the draft names, after a check; FieldError: it cannot be proposed."""
@@ -94,13 +112,7 @@ class SavedDraft:
             raise FieldError("a study needs a purpose: what it is to find out", "purpose")
         if self.data not in SiteData.all(home):
             raise FieldError(f"there is no data set {self.data!r:.80}; choose one of this site's", "data")
-        earlier = None
-        if self.predecessor is not None:
-            with about_field("predecessor"):
-                record = StudyBook(home).named(self.predecessor)
-            if record.proposal.task != self.task:
-                raise FieldError(f"{self.predecessor!r} has another task than {self.task}", "predecessor")
-            earlier = study_settings(record.proposal)
+        earlier = self._earlier(home)
         offer = Offer(name=self.name, purpose=self.purpose, days=self.days)
         for name, changes in {
             "name": {},
@@ -113,6 +125,17 @@ class SavedDraft:
         with about_field("plan"):
             return task_named(self.task).drafted_columns(self.plan, earlier, options)
 
+    def counts(self, data: SiteData, mapping: Sequence[MappedColumn]) -> tuple[ColumnCount, ...]:
+        """Return a custodian's counts, also of rows that do not fit; only a plan names columns beforehand."""
+        if self.task != STATISTICS:
+            return ()
+        from ledgerfed.tasks.statistics.init import drafted_plan
+        from ledgerfed.tasks.statistics.wanted import column_counts
+
+        named = data.keywords(mapping, ())
+        plan = drafted_plan(self.plan, self._earlier(data.home), self._options())
+        return tuple(column_counts(source_of(named["data"], named), plan))
+
     @contextmanager
     def keywords(self) -> Iterator[dict[str, Any]]:
         """Yield the keywords of `Consortium.propose` and `draft`, but for the data set's."""
@@ -121,6 +144,16 @@ class SavedDraft:
         with TemporaryDirectory() as scratch:
             (plan := Path(scratch, "plan.toml")).write_text(self.plan, "utf-8")
             yield given | roles | self._options() | ({"options": {"plan": str(plan)}} if self.plan else {})
+
+    def _earlier(self, home: Path) -> Any:
+        """Return the settings of the predecessor, if there is one."""
+        if self.predecessor is None:
+            return None
+        with about_field("predecessor"):
+            record = StudyBook(home).named(self.predecessor)
+        if record.proposal.task != self.task:
+            raise FieldError(f"{self.predecessor!r} has another task than {self.task}", "predecessor")
+        return study_settings(record.proposal)
 
     def _options(self) -> dict[str, Any]:
         if self.task not in TASKS:
@@ -152,20 +185,26 @@ class Drafts:
             raise NotFoundError(f"there is no draft {name!r:.80}; it may have been signed or discarded")
         return self._read(path)
 
-    def save(self, draft: SavedDraft) -> None:
-        """Check and keep a draft, in place of its author's earlier one of that name.
+    def save(self, draft: SavedDraft) -> SavedDraft:
+        """Check, keep and return a draft, in place of its author's earlier one unless that says the same.
 
         Raises:
             FieldError: it cannot be proposed. ConflictError: there are too many.
         """
+        for name, value in asdict(draft).items():
+            if surrogate := re.search(r"[\ud800-\udfff]", json.dumps(value, ensure_ascii=False)):
+                raise FieldError(f"{surrogate[0]!a} is half of a character; remove it", name)
         draft.wanted(self._home)
         others = {one.name: one for one in self.all()}
+        if draft.name in others and others[draft.name].content == draft.content:
+            return others[draft.name]
         if others.pop(draft.name, draft).author != draft.author:
             raise FieldError(f"somebody else has drafted {draft.name!r}; choose another name", "name")
         if len(others) >= MOST_DRAFTS:
             raise ConflictError(f"{MOST_DRAFTS} drafts wait at this site; ask a custodian to discard some")
         self._folder.mkdir(exist_ok=True)
         write_whole(self._folder / f"{draft.name}.json", json.dumps(asdict(draft)).encode(), private=True)
+        return draft
 
     def discard(self, name: str) -> None:
         """Delete a draft; NotFoundError: there is none of this name."""
@@ -173,6 +212,6 @@ class Drafts:
 
     def _read(self, path: Path) -> SavedDraft:
         try:
-            return SavedDraft(**json.loads(path.read_bytes()))
+            return SavedDraft(**{"revision": "", **json.loads(path.read_bytes())})
         except (OSError, ValueError, TypeError) as error:
             raise StoreError(f"the draft {DRAFTS}/{path.name} cannot be read; IT can delete it") from error

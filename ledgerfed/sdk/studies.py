@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final, cast
 
+from ledgerfed.data.tables.consistent_read import consistent_read
 from ledgerfed.display.text import visible
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import as_places
@@ -18,18 +20,21 @@ from ledgerfed.membership.settings_file import read_study_settings
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, require_fit_for_study, settings_of
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
-from ledgerfed.node.runtime.storage.directory import JOINED
+from ledgerfed.node.runtime.storage.directory import JOINED, own_signer
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.answering import Contribution, Offer, invited_to, propose_study
 from ledgerfed.node.runtime.studies.brief import brief_of
-from ledgerfed.node.runtime.studies.disclosing import may_load
+from ledgerfed.node.runtime.studies.check_hash import data_hash
 from ledgerfed.node.runtime.studies.site_view import site_view
+from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.studies.wording import settings_in_words
-from ledgerfed.node.runtime.task import task_for, task_named
+from ledgerfed.node.runtime.task import task_named
+from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import planned_caveats
-from ledgerfed.sdk.datasets import MappedColumn, SiteData
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
+from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
 from ledgerfed.sdk.study_view import (
@@ -86,6 +91,26 @@ class Draft:
         return "\n".join(map(visible, self.lines()))
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PreparedProposal:
+    """What was `asked` for, as the arguments of `propose_study`; it starts with at `least` so many."""
+
+    asked: Asked
+    offer: Offer
+    founder: Founder
+    least: int
+    notes: Notes
+
+    @property
+    def tell(self) -> Reporter:
+        """A reporter for what `describe` does not say."""
+        return _besides(self.notes, self.asked.tell)
+
+    def describe(self, settings: Settings) -> Draft:
+        """Return what the proposal says with its finished settings."""
+        return _described(self.asked, settings, self.least, self.notes)
+
+
 def draft(
     directory: Path, name: str, table: Place, given: Mapping[str, Any], write: Path | None, tell: Reporter
 ) -> Draft:
@@ -109,20 +134,60 @@ def draft(
     return replace(_described(asked, settings, least, notes), file=write)
 
 
-def propose(
-    directory: Path, name: str, table: Place, purpose: str, given: Mapping[str, Any], tell: Reporter
-) -> Draft:
-    """Sign the proposal of a study, and return what it says.
-
-    It raises what `propose_study` and `ledgerfed.init` raise; nothing is signed then.
-    """
+def prepare_proposal(
+    directory: Path,
+    name: str,
+    table: Place,
+    purpose: str,
+    given: Mapping[str, Any],
+    tell: Reporter,
+    *,
+    watches: bool,
+) -> PreparedProposal:
+    """Return a proposal's offer and settings; if it `watches`, the data are hashed before they are read."""
     if not purpose.strip():
         raise InvalidValueError('a study needs a purpose; add --purpose "what it is to find out"')
     asked, least, offer = _asked(directory, name, table, purpose, given, tell)
+    if watches:
+        data_hash(source_of(asked.table, asked.given), as_places(asked.given["modalities"]))
     founder, notes = _founder(asked)
-    record = propose_study(asked.home, offer, founder, _besides(notes, tell))
-    made = _described(asked, settings_of(record.proposal), least, notes)
-    site = site_view(asked.home, record.name, None, tell)
+    if watches:  # a predecessor or a file of settings may have named more
+        data_hash(founder.source, founder.places)
+    return PreparedProposal(asked=asked, offer=offer, founder=founder, least=least, notes=notes)
+
+
+@contextmanager
+def as_checked(checked: str | None) -> Iterator[None]:
+    """Read consistently if there was a check; it has passed, so data that no longer fit are a conflict."""
+    if checked is None:
+        yield
+        return
+    try:
+        with consistent_read():
+            yield
+    except (ConfigurationError, InvalidValueError, NotFoundError) as error:
+        raise ConflictError(f"this is not what was checked, so nothing was signed: {error}") from error
+
+
+def propose(
+    directory: Path,
+    name: str,
+    table: Place,
+    purpose: str,
+    given: Mapping[str, Any],
+    tell: Reporter,
+    *,
+    checked: str | None = None,
+) -> Draft:
+    """Sign the proposal of a study, and return what it says; with `checked`, call it `as_checked`.
+
+    It raises what `propose_study` and `ledgerfed.init` raise; nothing is signed then.
+    """
+    prepared = prepare_proposal(directory, name, table, purpose, given, tell, watches=checked is not None)
+    home = prepared.asked.home
+    record = propose_study(home, prepared.offer, prepared.founder, prepared.tell, checked)
+    made = prepared.describe(settings_of(record.proposal))
+    site = site_view(home, record.name, None, tell)
     in_short = *brief_section(brief_of(record, at_home=True)), *made.in_short, *site.brief_lines()
     return replace(made, name=record.name, notes=(*made.notes, *site.lines()), in_short=in_short)
 
@@ -142,16 +207,20 @@ def contribution_of(
     record = book.named(name)
     if (data := _data_set(book.home, table, mapped)) is not None:
         config = planned_configuration(record.proposal)
-        wanted = task_for(config).wanted_columns(config) if may_load(record, given["task"]) else ()
+        wanted = wanted_by(record, given["task"])
         known = [one.name for one in config.risk.encodings] if config.risk else () if wanted else None
-        named = data.keywords(data.remembered(wanted) if mapped is None else mapped, known)
+        if mapped is None:
+            mapped = () if given["mapping"] else data.remembered(wanted)
+        named = data.keywords(mapped, known)
         table, given = named.pop("data"), cast("ApproveKeywords", _with(named, given))
     before = own_files(record.folder)
     files = before.changed(source_of(table, given), as_places(given["modalities"]), client_of(given))
     if files == OwnFiles(modalities=files.modalities):
         earlier = inherited_files(book.home, name)
         files = replace(earlier, modalities={**earlier.modalities, **files.modalities})
-    names_more = table or files != before or given["family"] or given["other_size"] or given["expose"]
+    names_more = table or files != before or given["family"] or given["other_size"]
+    has_approved = record.stance_of(own_signer(book.home).address) is Stance.APPROVE
+    changes_terms = has_approved and (given["least"] is not None or bool(given["expose"]))
     has_named_task = (record.folder / JOINED).exists()
     return Contribution(
         source=files.source,
@@ -162,7 +231,7 @@ def contribution_of(
         task=given["task"] or (record.proposal.task if has_named_task else None),
         least=given["least"],
         expose=listed_names(given["expose"]),
-        keeps_rows=given["least"] is not None and not names_more and given["rules"] is None,
+        keeps_rows=changes_terms and not names_more and given["rules"] is None,
         rules=given["rules"],
     )
 

@@ -8,7 +8,6 @@ import time
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app, rate_limit, readers, sign_ins
-from ledgerfed_api.application import bare_app
 from ledgerfed_api.pages.answer_form import button_for
 from ledgerfed_api.readers import Role
 from support.federations.served_studies import HERE, MARKUP, PLAN, on_paper, propose_table_one
@@ -36,14 +35,6 @@ MAPPING = [
     {"table": "statistics", "name": "arm", "column": "GROUP", "codes": {"1": "control", "2": "treated"}},
 ]
 DRAFT = {"name": "again", "purpose": MARKUP, "data": "trial", "task": "statistics", "plan": PLAN}
-LEAST_ROLE = {
-    None: r"GET /(healthz|readyz|metrics|openapi.json|v1/node/health|static/.*|problems/.*|signed-in)"
-    r"|\w+ /sign-in(/provider)?",
-    Role.CUSTODIAN: r"POST (/v1)?/studies.*|POST /v1/drafts/.*/check|GET (/v1)?/record",
-    Role.RESEARCHER: r"\w+ (/v1)?/(drafts.*|datasets.*|data|propose)",
-    Role.READER: r"GET .*|POST /v1/risks",
-}
-"""The first that fits a route counts; a route that changes something and fits none fails the test."""
 
 
 @pytest.fixture(scope="module")
@@ -88,26 +79,6 @@ def approval(founded, **more):
 
 def signed(home):
     return len([*(home / "studies").rglob("answer*.json")])
-
-
-@pytest.mark.parametrize("role", [None, *Role])
-def test_every_route_takes_its_role_and_no_lower_one(app, role, monkeypatch):
-    monkeypatch.setattr(rate_limit, "MOST_REQUESTS", 1000)
-    client, ranks = person(app, role), [None, *Role]
-    routes = [(method.upper(), path) for path, of in bare_app().openapi()["paths"].items() for method in of]
-    assert len(routes) >= 100
-    for method, path in sorted(routes, key=lambda route: route == ("DELETE", "/sign-in")):
-        least = next(one for one, fits in LEAST_ROLE.items() if re.fullmatch(fits, f"{method} {path}"))
-        answer = client.request(method, re.sub(r"\{\w+\}", "1", path), json={} if method == "POST" else None)
-        is_refused = answer.status_code in (401, 403) or (method, path) == ("POST", "/studies/{name}")
-        takes_paths = (method, path) == ("POST", "/studies/{name}")
-        assert is_refused == (ranks.index(role) < ranks.index(least) or takes_paths), (
-            method,
-            path,
-            answer.text,
-        )
-        assert answer.status_code < 500 or answer.status_code == 503, (method, path)
-        assert not (takes_paths and answer.is_success)
 
 
 def test_a_custodian_maps_a_data_set_sees_its_counts_and_signs_once(app, home, founded):

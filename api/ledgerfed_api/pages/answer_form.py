@@ -1,4 +1,4 @@
-"""A custodian's forms on a study's page: the mapping of columns, and a button for each next command.
+"""A custodian's forms on a study's page: a button for each next command.
 
 Internal: it may change in any release.
 """
@@ -6,30 +6,20 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
-from fastapi import Request
-
-from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.record import Stage, StudyRecord
-from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.sdk.datasets import OUTCOMES, MappedColumn
-from ledgerfed.sdk.drafts import TASKS
-from ledgerfed_api.site_desk import SiteDesk
-
-
-@dataclass(frozen=True, slots=True)
-class MappingRow:
-    """A `wanted` column, the `own` ones to choose from, and how it is `mapped` so far."""
-
-    wanted: WantedColumn
-    own: Sequence[str]
-    mapped: MappedColumn
+from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.store.site_record import entries
+from ledgerfed.store.study_folders import consortium_home
+from ledgerfed_api.pages.review import may_approve_anew
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,49 +31,26 @@ class Button:
     body: dict[str, Any] = field(default_factory=dict)
 
 
-def mapping_rows(site: SiteDesk, data: str, wanted: Sequence[WantedColumn]) -> list[MappingRow]:
-    """Return a row for each wanted column: as it is remembered, or else the own one of its name."""
-    tables = site.columns(data) if wanted else {}
-    known = {(one.table, one.name): one for one in site.data(data).remembered(wanted)}
-    rows = []
-    for one in wanted:
-        own = [*tables.get(one.table, tables[OUTCOMES] if one.table == "statistics" else ())]
-        same = next((name for name in own if name.casefold() == one.name.casefold()), "")
-        usual = MappedColumn(table=one.table, name=one.name, column=one.name if one.name in own else same)
-        rows.append(MappingRow(one, own, known.get((one.table, one.name), usual)))
-    return rows
-
-
-def answer_form(request: Request, study: StudySummary, record: StudyRecord) -> dict[str, Any]:
+def answer_form(study: StudySummary, record: StudyRecord) -> dict[str, Any]:
     """Return the context of a custodian's part of a study's page."""
-    site, proposal = SiteDesk(request), to_hex(record.proposal.hash())
-    sets, is_asked = [*site.site.datasets], study.part is Part.ASKED and bool(study.waits)
-    chosen = request.query_params.get("data") or (sets[0] if len(sets) == 1 else "")
-    exposures = [] if study.has_ended else Exposures(site.home).of(record)
+    home = consortium_home(record.folder)
+    exposures = [] if study.has_ended else Exposures(home).of(record)
     own = study.own.member if study.own else ""
-    awaited = {one.site: one.earlier for one in exposures if own in one.awaited}
-    rows, columns, trouble = list[MappingRow](), list[str](), ""
-    if is_asked and chosen and study.task in TASKS:
-        try:
-            rows = mapping_rows(site, chosen, site.site.studies[study.name].wanted())
-            columns = [] if study.task == "statistics" else [*site.columns(chosen)[OUTCOMES]]
-        except LedgerFedError as error:
-            trouble = str(error)
+    awaited = {exposure.site: exposure.earlier for exposure in exposures if own in exposure.awaited}
     return {
-        "is_asked": is_asked,
-        "runs_code": study.task not in TASKS,
-        "sets": sets,
-        "chosen": chosen,
-        "trouble": trouble,
-        "mapping": rows,
-        "columns": columns,
-        "proposal": proposal,
-        "exposed": {one.site: one.earlier for one in exposures},
-        "buttons": [] if is_asked else [*_buttons(study, proposal, awaited)],
+        "buttons": [*_buttons(study, to_hex(record.proposal.hash()), awaited)],
+        "may_approve_anew": may_approve_anew(study),
+        "approved_data": _approved_data(home, study.name) if may_approve_anew(study) else "",
         "may_leave": study.part in (Part.APPROVED, Part.MEMBER) and not study.has_ended,
         "may_close": not study.has_ended
         and (study.part is Part.MEMBER or (study.state == Stage.PROPOSED and study.proposer == own)),
     }
+
+
+def _approved_data(home: Path, study: str) -> str:
+    """Return the name of the data set in the site's newest approval; nothing for a table without one."""
+    names = [entry["data"] for entry in entries(home) if entry.get("study") == study and "data" in entry]
+    return str(names[-1]) if names and names[-1] in SiteData.all(home) else ""
 
 
 def _buttons(study: StudySummary, proposal: str, awaited: dict[str, str]) -> Iterator[Button]:

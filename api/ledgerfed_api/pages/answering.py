@@ -3,13 +3,15 @@
 Rules:
 - only the page of a running node takes an answer; `ledgerfed serve` never does;
 - the request's `Person` may sign;
-- it has a bearer key, or comes from the page's own script, which names the page's origin.
+- it has a bearer key, or comes from the page's own script, which names the page's origin;
+- the check of a file returns its hash, and an approval with that hash takes no other rows.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from typing import Literal
 
@@ -17,7 +19,10 @@ from fastapi import Request
 from fastapi.responses import JSONResponse, Response
 from pydantic import Field
 
+from ledgerfed.data.tables.consistent_read import consistent_read, require_unchanged
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
+from ledgerfed.node.runtime.studies.check_hash import data_hash, require_checked
 from ledgerfed_api.access import person_of, require_own_page
 from ledgerfed_api.pages.rendering import HEADERS
 from ledgerfed_api.person import Credential
@@ -33,6 +38,9 @@ class Reply(Schema):
     does: Literal["check", "approve", "decline"]
     table: str = Field("", max_length=4096)
     reason: str = Field("", max_length=2000)
+    checked: str = Field(
+        "", max_length=200, description="What the check returned; other rows are then refused"
+    )
 
 
 def may_answer(request: Request) -> bool:
@@ -56,9 +64,32 @@ def require_member(request: Request) -> None:
 
 
 def answered(request: Request, name: str, reply: Reply) -> Response:
-    """Return the lines that say what was done for the member; InvalidValueError says why nothing was."""
+    """Return the lines that say what was done for the member.
+
+    Raises:
+        ConflictError: the table has changed since its check. InvalidValueError: why else nothing was done.
+    """
+    is_check = reply.does == "check" and os.path.isfile(reply.table)
+    if not is_check and not (reply.does == "approve" and reply.checked):
+        return JSONResponse({"lines": _answer(request, name, reply)}, headers=HEADERS)
+    with consistent_read():
+        try:
+            present = data_hash(Source(reply.table), {})
+        except OSError as error:
+            raise InvalidValueError(
+                f"{reply.table} cannot be read: {error.strerror}; make it accessible"
+            ) from error
+        if not is_check:
+            require_checked(reply.checked, present)
+        lines = _answer(request, name, reply)
+        if is_check:
+            require_unchanged()
+    return JSONResponse({"lines": lines, "checked": present}, headers=HEADERS)
+
+
+def _answer(request: Request, name: str, reply: Reply) -> list[str]:
     answer: Answerer = request.app.state.answer
     try:
-        return JSONResponse({"lines": answer(name, reply.does, reply.table, reply.reason)}, headers=HEADERS)
+        return answer(name, reply.does, reply.table, reply.reason)
     except LedgerFedError as error:
         raise InvalidValueError(f"Nothing was signed: {error}") from error

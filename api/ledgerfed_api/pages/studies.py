@@ -17,7 +17,7 @@ from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
 from ledgerfed.node.runtime.studies.brief import brief_of
-from ledgerfed.node.runtime.studies.disclosing import may_load
+from ledgerfed.node.runtime.studies.disclosing import disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part
 from ledgerfed.node.runtime.studies.wording import for_people, proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
@@ -91,7 +91,8 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         if record and (person_of(request).sees_own or person_of(request).may_draft)
         else {},
         "may_answer": may_answer(request),
-        "form": _answer_form(request, study),
+        "is_weakened": bool(record and record.start is None and disclosure_of(record).weakened),
+        **_custodians_forms(request, study),
         "signing_in": request.app.state.answer
         and _command("ledgerfed key link", request, desk.settings.workspace),
         "predecessor_page": earlier and earlier.page,
@@ -103,7 +104,7 @@ def study_page(request: Request, desk: Desk, name: str) -> Response:
         "own": card["own"],
         "reads_all_pages": study.base is not None,
     }
-    return rendered(request, frame, "study.html", context)
+    return rendered(request, frame, "review.html" if "review" in context else "study.html", context)
 
 
 def _drafts(request: Request) -> list[Any]:
@@ -115,13 +116,16 @@ def _drafts(request: Request) -> list[Any]:
     return Drafts(consortium_home(request.app.state.desk.settings.workspace)).all()
 
 
-def _answer_form(request: Request, study: ListedStudy) -> dict[str, Any] | None:
-    """Return the forms of a custodian at a site with people."""
+def _custodians_forms(request: Request, study: ListedStudy) -> dict[str, Any]:
+    """Return the `review` of a custodian at a site with people, or else the `form` of the next steps."""
     if request.app.state.setup is None or study.record is None or not may_answer(request):
-        return None
+        return {"form": None}
     from ledgerfed_api.pages.answer_form import answer_form
+    from ledgerfed_api.pages.review import approval_review
 
-    return answer_form(request, study.summary, study.record)
+    if (review := approval_review(request, study.summary, study.record)) is not None:
+        return {"review": review, "draft": None}
+    return {"form": answer_form(study.summary, study.record)}
 
 
 def _hashes(request: Request, study: ListedStudy) -> dict[str, Any]:

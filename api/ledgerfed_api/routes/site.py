@@ -108,7 +108,7 @@ def discard_draft(site: Site, name: Name) -> schemas.DraftList:
 
 @of_custodians.post("/drafts/{name}/check", summary="Check a draft against its data set")
 def check_draft(site: Site, name: Name, check: schemas.DraftCheck) -> schemas.Checked:
-    """For custodians: what would be proposed, and what of it all members would see. Nothing is signed."""
+    """For custodians: the five lines, the site's counts, and the hash to sign with. Nothing is signed."""
     return site.check_draft(name, check)
 
 
@@ -120,13 +120,13 @@ def propose_study(site: Site, consent: schemas.SignedDraft) -> schemas.Outcome:
 
 @of_custodians.post("/studies/{name}/check", summary="Check a data set against a study")
 def check_study(site: Site, name: Name, check: schemas.DataCheck) -> schemas.Checked:
-    """For custodians: missing and out-of-range values of each column. Nothing is signed."""
+    """For custodians: the five lines, the site's counts, and the hash to sign with. Nothing is signed."""
     return site.check(name, check)
 
 
 @of_custodians.post("/studies/{name}/approval", summary="Approve a study")
 def approve_study(site: Site, name: Name, approval: schemas.Approval) -> schemas.Outcome:
-    """For custodians. The data set remembers the mapping. A study that runs code is refused."""
+    """For custodians. Again before the start, it takes corrected rows. A study that runs code is refused."""
     return site.approve(name, approval)
 
 

@@ -10,6 +10,7 @@ from typing import Annotated, Any, Final, Literal
 from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse, Response
 
+from ledgerfed_api.access import person_of
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import PageRoute, rendered
 from ledgerfed_api.paging import PageAsked
@@ -73,13 +74,13 @@ def show_new_draft(
 @router.get("/drafts/{name}", summary="Page: a draft")
 def show_draft(request: Request, name: Name) -> Response:
     """For researchers. A custodian checks and signs the draft here."""
-    from ledgerfed_api.pages.answer_form import mapping_rows
+    from ledgerfed_api.pages.review import draft_review
 
     require_role(request, Role.RESEARCHER)
     site = site_desk(request)
     draft = site.drafts.named(name)
-    rows = mapping_rows(site, draft.data, draft.wanted(site.home))
-    return _page(request, "draft.html", {"draft": site.shown(draft), "mapping": rows})
+    review = draft_review(site, draft) if person_of(request).may_sign else None
+    return _page(request, "review.html", {"draft": site.shown(draft), "review": review})
 
 
 @router.get("/record", summary="Page: the site's record")

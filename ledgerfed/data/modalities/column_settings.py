@@ -115,7 +115,7 @@ def _changed(settings: ColumnSettings, whose: str, rows: Rows | None, source: So
     frame, kept, notes = source.frame.copy(), np.ones(len(chosen), np.bool_), []
     moved: list[tuple[str, pd.Series]] = []
     for name, one in settings.items():
-        column, said = source.find(name), _in_words(one)
+        column, said = source.find(name), setting_in_words(one)
         place = f"{source.origin}, {name!r}"
         if column is not None:
             kept &= ~chosen | _kept(source.frame[column], one)
@@ -236,7 +236,7 @@ def _move(target: Source, name: str, cells: pd.Series, chosen: Flags) -> None:
     frame[column] = frame[column].astype(kind).mask(chosen & (own != ""), cells.astype(kind))
 
 
-def _in_words(setting: ColumnSetting) -> str:
+def setting_in_words(setting: ColumnSetting) -> str:
     """Return what a setting changes; nothing if it only confirms a unit, as every prediction would warn."""
     said = [
         *(f"{written!r} read as {read!r}" for written, read in setting.values),

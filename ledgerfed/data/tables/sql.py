@@ -10,6 +10,8 @@ from sqlalchemy import create_engine, make_url, select, table, text
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
 from ledgerfed import limits
+from ledgerfed.data.tables.consistent_read import read_once
+from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, NotFoundError, shown_url, without_secrets
 
 _REMEDY: Final = {"postgresql": "; pip install 'psycopg[binary]'"}
@@ -35,6 +37,10 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
         NotFoundError: there is no such SQLite file.
         InvalidValueError: the URL or the query is wrong, or the database does not answer.
     """
+    return read_once(Source(url, query=query).resolved(), lambda: _ask_database(url, query))
+
+
+def _ask_database(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any]]]:
     try:
         parsed = make_url(url)
     except (ArgumentError, ValueError):

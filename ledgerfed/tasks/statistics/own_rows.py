@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
+from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, LedgerFedError
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.site import Site
@@ -65,8 +65,19 @@ def table_rows(site: Site, plan: AnalysisPlan) -> Rows:
 
 
 def freeze_rows(site: Site, plan: AnalysisPlan) -> None:
-    """Copy the rows that the member approves, in place of those of an earlier approval."""
-    _save(table_rows(site, plan), site.home / APPROVED)
+    """Copy the rows that the member approves, in place of those of an earlier approval.
+
+    Raises:
+        ConflictError: the study has started with those in the meantime.
+    """
+    rows = table_rows(site, plan)
+    with locked(consortium_home(site.home) / LOCK):
+        if (site.home / SNAPSHOT).exists():
+            raise ConflictError(
+                "the study has just started with the rows that you approved before; for others, propose a "
+                "successor"
+            )
+        _save(rows, site.home / APPROVED)
 
 
 def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
@@ -86,9 +97,11 @@ def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
 
 def _take_snapshot(site: Site, plan: AnalysisPlan) -> None:
     approved = site.home / APPROVED
-    rows = Rows.load(approved)[0] if approved.exists() else table_rows(site, plan)
-    _require_size(site, rows)
-    with locked(consortium_home(site.home) / LOCK):  # a withdrawal comes before the snapshot, or finds it
+    unapproved = None if approved.exists() else table_rows(site, plan)
+    # A withdrawal or a new approval comes before the snapshot, or finds it.
+    with locked(consortium_home(site.home) / LOCK):
+        rows = Rows.load(approved)[0] if unapproved is None else unapproved
+        _require_size(site, rows)
         kept = rows.without(read_record(site.home).withdrawn)
         _save(replace(kept, ids=()), site.home / SNAPSHOT)
         approved.unlink(missing_ok=True)

@@ -27,6 +27,7 @@ from ledgerfed.data.modalities.same_ids import plain
 from ledgerfed.data.modalities.source import Source as Opened
 from ledgerfed.data.modalities.source import find_name, open_source, source_of
 from ledgerfed.data.modalities.withdrawn import short_hash
+from ledgerfed.data.tables.consistent_read import read_once
 from ledgerfed.data.tables.read import read_table, settings_beside
 from ledgerfed.data.tables.source import Source
 from ledgerfed.data.tables.table import Kind, Table
@@ -145,6 +146,13 @@ def id_headings(source: Source, plan: AnalysisPlan | None = None) -> list[str]:
 
 
 def _open(source: Source, plan: AnalysisPlan) -> _SiteTable:
+    whole = source.resolved()
+    return read_once(
+        (whole.place, whole.query, whole.sheet, whole.mapping, plan), lambda: _read(source, plan)
+    )
+
+
+def _read(source: Source, plan: AnalysisPlan) -> _SiteTable:
     settings = SiteSettings.beside(source.place, source.mapping)
     keys = settings.own(plan.id_col, plan.cluster_col, plan.visit_col, *ID_HEADINGS)
     levels = {own: one.levels for one in plan.variables if one.levels for own in settings.own(one.name)}

@@ -12,7 +12,7 @@ import sqlite3
 import sys
 import tomllib
 from contextlib import ExitStack, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pandas as pd
@@ -27,6 +27,7 @@ from support.harness.waiting import until
 
 from ledgerfed.cli.demo_consortium import OTHER_NAMES, SITES, prepare, running
 from ledgerfed.data.datasets.transit import load_transit
+from ledgerfed.sdk.drafts import Drafts
 from ledgerfed.sdk.toml_text import toml_text
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(1500)]
@@ -184,11 +185,45 @@ def draft_the_first(sites):
     assert "Propose and sign" not in browser.text()
 
 
+def swap_the_open_draft(sites):
+    browser, drafts = sites.browser, Drafts(sites.folder / "north" / "node")
+    read = drafts.named("liver")
+    browser.execute_script("document.addEventListener('renewed', () => window.renewed = true)")
+    drafts.save(replace(read, purpose="Something else"))
+    until(lambda: browser.execute_script("return window.renewed"))
+    browser.press("Check the data")
+    browser.sees("the draft has changed", "form output")
+    assert browser.text(".purpose") == read.purpose
+    drafts.save(read)
+    browser.refresh()
+    browser.press("Check the data")
+    browser.sees("What is at risk", "#brief")
+    browser.sees("0 of 78 missing", "[data-counts='statistics/age']")
+    sites.look("propose")
+
+
+def correct_a_row_at_south(sites):
+    browser, table = sites.browser, sites.folder / "south" / "patients.csv"
+    browser.press("Approve anew")
+    browser.press("Check the data")
+    browser.sees("The data fit", "form output")
+    rows = pd.read_csv(table)
+    rows.loc[0, "age"] += 1
+    rows.to_csv(table, index=False)
+    browser.press("Approve anew and sign", confirms=True)
+    browser.sees("have changed since the check", "form output")
+    assert not browser.find("[data-after-check]").is_enabled()
+    sites.sign("Approve anew and sign")
+
+
 def map_at_west(sites):
     browser = sites.browser
     sites.open("west", "liver")
     browser.press("patients")
     browser.sees("Your column")
+    browser.press("Check the data")
+    assert browser.switch_to.active_element == browser.find("select")  # it stays on "Choose…"
+    assert browser.text("form output") == ""
     rows = [one.get_property("value") for one in browser.find_elements("css selector", "[name$='/name']")]
     browser.fill({f"mapping/#{at}/column": OTHER_NAMES[name] for at, name in enumerate(rows)})
     browser.press("Check the data")
@@ -224,12 +259,14 @@ def test_a_study_and_its_successor_from_the_draft_to_the_report(sites):
     link = sites.mailed("The draft liver waits for a custodian")
     sites.at_north_as("custodian-1", link.removeprefix(north))
     browser.sees("Survival in four liver clinics")
+    swap_the_open_draft(sites)
     sites.sign("Propose and sign")
     browser.get(sites.urls["east"] + "/")
     browser.sees("north proposes liver")
     sites.look("waiting")
     for site in ("east", "south"):
         sites.approve(site, "liver")
+    correct_a_row_at_south(sites)
     map_at_west(sites)
     assert "About 315 rows" in read_results(sites, "liver")  # of 312 patients
 
@@ -291,6 +328,8 @@ def test_a_risk_study_runs_the_same_way(sites):
     browser.fill({"name": "two-years", "purpose": "Death or a transplant within two years"})
     sites.look("draft-risk")
     browser.press("Send it")
+    browser.press("Check the data")
+    browser.sees("bilirubin", "#findings dl:not(#brief)")
     sites.sign("Propose and sign")
     for site in SITES[1:]:
         sites.approve(site, "two-years", "visits")

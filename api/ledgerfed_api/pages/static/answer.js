@@ -1,4 +1,5 @@
 // Sends the member's answer to a proposal, and shows what its node says.
+let checked = ""; // the hash of the table that was checked last: an approval then takes no other
 document.addEventListener("submit", async event => {
   const form = event.target;
   if (form.id !== "answer") return;
@@ -8,9 +9,10 @@ document.addEventListener("submit", async event => {
   for (const button of buttons) button.disabled = true;
   output.textContent = does === "decline" ? "Signing…" : "Reading the table…";
   try {
-    const body = JSON.stringify({ does, table: form.elements.table.value.trim(), reason: form.elements.reason.value });
+    const body = JSON.stringify({ does, checked, table: form.elements.table.value.trim(), reason: form.elements.reason.value });
     const answer = await fetch(location.pathname, { method: "POST", headers: { "Content-Type": "application/json" }, body });
     const said = await answer.json();
+    if (answer.ok && does === "check") checked = said.checked ?? "";
     output.textContent = (said.lines ?? [said.detail]).join("\n");
     if (answer.ok && does !== "check") location.reload();
   } catch (error) {

@@ -1,11 +1,13 @@
 // Sends a form as the JSON of a REST request. A refusal keeps what was typed, and marks the field that it names.
+import { element, forgetCheck, showCheck } from "./review.js";
+
+const CONFLICT = 409;
 const listed = text => text.split(",").map(one => one.trim()).filter(Boolean);
 const number = text => Number.isFinite(Number(text)) ? Number(text) : text; // the server refuses the rest
 const READ = {
   number, json: JSON.parse, true: () => true, texts: listed, numbers: text => listed(text).map(number),
   pairs: text => Object.fromEntries(listed(text).map(pair => [pair.split("=")[0].trim(), pair.split("=").slice(1).join("=").trim() || null])),
 };
-const element = (name, text, className = "") => Object.assign(document.createElement(name), { textContent: text, className });
 
 function counts(control, form, route) {
   const only = control.closest("[data-only]")?.dataset.only, needs = control.closest("[data-needs]")?.dataset.needs;
@@ -32,7 +34,6 @@ async function gathered(form, route) {
     });
     controls.set(path.join("/"), control);
   }
-  if (form.querySelector("#mapping")) body.mapping ??= [];
   return { body, controls };
 }
 
@@ -50,17 +51,7 @@ function refuse(form, controls, problem) {
   }
   output.prepend(element("p", fields.length ? `Nothing was changed: ${problem.errors[0].detail}` : problem.detail, "bad"));
   if (fields[0] && fields[0].tagName !== "FIELDSET") fields[0].focus();
-}
-
-function showCheck(form, checked) {
-  for (const cell of form.querySelectorAll("[data-counts]")) {
-    const found = checked.columns.find(one => `${one.table}/${one.name}` === cell.dataset.counts);
-    const words = found?.rows ? `${found.missing} of ${found.rows} missing` + (found.outside ? `, ${found.outside} not allowed` : "") : found?.problem ?? "";
-    cell.replaceChildren(element("small", words, found?.problem ? "bad" : ""));
-  }
-  const notes = document.createElement("ul");
-  notes.append(...checked.notes.map(note => element("li", note.trim())));
-  form.querySelector("output").append(element("p", checked.problem ?? "The data fit. Read these notes, and then sign.", checked.fits ? "good" : "bad"), notes);
+  else output.scrollIntoView({ block: "nearest" });
 }
 
 document.addEventListener("submit", async event => {
@@ -72,17 +63,18 @@ document.addEventListener("submit", async event => {
   for (const old of form.querySelectorAll(".refused")) old.remove();
   for (const old of form.querySelectorAll("[aria-invalid]")) old.removeAttribute("aria-invalid");
   form.ariaBusy = "true";
+  if (isCheck) forgetCheck(form);
   output.replaceChildren(element("p", isCheck ? "Reading the data…" : "Working…"), document.createElement("progress"));
   try {
     const { body, controls } = await gathered(form, button.formAction.split("/").pop());
     const request = { method, headers: { "Content-Type": "application/json" }, body: method === "POST" ? JSON.stringify(body) : undefined };
     const answer = await fetch(button.formAction, request), said = await answer.json();
     output.replaceChildren();
+    if (answer.status === CONFLICT) forgetCheck(form);
     if (!answer.ok) refuse(form, controls, said);
     else if (isCheck) showCheck(form, said);
     else if (said.page === location.pathname && !location.search) location.reload();
     else location.assign(said.page ?? document.body.dataset.top + "/");
-    if (isCheck) form.querySelector("[data-after-check]").disabled = !said.fits;
   } catch (error) {
     output.replaceChildren(element("p", `The node did not answer (${error.message}). Send it again: nothing is signed twice.`, "bad"));
   } finally {
@@ -97,11 +89,7 @@ function showWhatApplies() {
   for (const part of document.querySelectorAll("[data-unless-file]")) part.hidden = Boolean(document.querySelector("[type=file]").value);
 }
 
-document.addEventListener("change", event => {
-  showWhatApplies();
-  const sign = event.target.form?.querySelector("[data-after-check]");
-  if (sign && !event.target.closest("[data-only]")) sign.disabled = true; // what is signed is what was checked
-});
+document.addEventListener("change", showWhatApplies);
 
 document.addEventListener("click", event => {
   const list = document.getElementById(event.target.dataset?.add);

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
@@ -42,6 +43,8 @@ from ledgerfed.node.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
+from ledgerfed.node.runtime.studies.check_hash import check_hash, require_checked
+from ledgerfed.node.runtime.studies.disclosing import may_load
 from ledgerfed.node.runtime.studies.new_modality import refusal_in_study
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.recording import about, about_data, add_own_answer
@@ -58,6 +61,7 @@ from ledgerfed.protocol.charter import (
     require_study_name,
     study_digest,
 )
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.risk_rule import Rule, share_of
 from ledgerfed.protocol.task import CONSORTIUM
@@ -72,7 +76,12 @@ USUAL_LEAST: Final = 4
 USUAL_DAYS, MOST_DAYS = 14.0, 365.0
 BLOCK_TIME_LEEWAY: Final = 4
 """By this factor a proposer's measurement of an external chain may differ from an approver's."""
+ROWS_ARE_FIXED: Final = (
+    "the study has started with the rows that you approved before, and keeps them; for others, propose a "
+    "successor"
+)
 _DAY: Final = 86_400
+_NO_SIGNATURE: Final = bytes(65)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,7 +107,7 @@ class Contribution:
     Its approval holds for a study of at `least` so many members, also fewer than the proposal asks for; None
     leaves the number as it is. It accepts that the difference from an
     earlier study shows the figures of the members named in `expose`, and of those that it has named before.
-    If it `keeps_rows`, an approval that stands is signed again with that number, and no file is read.
+    If it `keeps_rows`, an approval that stands is signed again with these two, and no file is read.
     Whether it proposes `rules` for a risk model stays as in its last approval, if that is None.
     """
 
@@ -126,6 +135,16 @@ class Contribution:
         )
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnsignedProposal:
+    """A `record` without signature or answers, its `config`, and the proposer's files and declared size."""
+
+    record: StudyRecord
+    config: FederationConfig
+    site: Site
+    stake: DeclaredSize | None
+
+
 def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
     """Return the addresses that an offer invites, the proposer's first, and with how few the study starts.
 
@@ -145,15 +164,37 @@ def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
     return invited, least
 
 
-def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) -> StudyRecord:
+def propose_study(
+    home: Path, offer: Offer, founder: Founder, tell: Reporter, checked: str | None = None
+) -> StudyRecord:
     """Sign a proposal with the settings and the files of a `founder`, and this member's approval of it.
 
     Raises:
-        ConflictError: a study has that name.
+        ConflictError: a study has that name, or the `check_hash` is not the one that was `checked`.
         LedgerFedError: the offer, the settings or the files are wrong; nothing is kept.
     """
     book = StudyBook(home)
     file, signer = _member_of(book.home)
+    with unsigned_proposal(home, offer, founder, tell) as unsigned:
+        proposal, site = unsigned.record.proposal, unsigned.site
+        if checked is not None:
+            require_checked(checked, check_hash(proposal, site.source, site.modalities))
+        rows = about_data(book.home, site.source, site.modalities)
+        with admitted(proposal, unsigned.config, site):
+            signed = SignedProposal(proposal, signer.sign_digest(study_digest(file.federation, proposal)))
+            least = read_policy(book.home).least_members
+            approval = _signed(signer, unsigned.record, Stance.APPROVE, stake=unsigned.stake, least=least)
+            note(book.home, "propose", proposal.name, **about(approval), **rows)
+            return book.add_proposal(signed, site.home, approval)
+
+
+@contextmanager
+def unsigned_proposal(
+    home: Path, offer: Offer, founder: Founder, tell: Reporter
+) -> Iterator[UnsignedProposal]:
+    """Yield what `propose_study` signs, in a folder that is removed unless it does; raises as that."""
+    book = StudyBook(home)
+    file, _ = _member_of(book.home)
     invited, least = invited_to(home, offer)
     if founder.task_name == CONSORTIUM:
         raise ConfigurationError("a study needs a task; name your table, and a --task")
@@ -195,15 +236,15 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
             client=founder.client and founder.client.resolved(Path.cwd()),
         )
         remember(folder, startup)
-        signed = SignedProposal(proposal, signer.sign_digest(study_digest(file.federation, proposal)))
-        with admitted(proposal, config, startup.site(folder, tell)):
-            record = StudyRecord(folder=folder, signed=signed)
-            approval = _signed(
-                signer, record, Stance.APPROVE, stake=stake, least=read_policy(book.home).least_members
-            )
-            rows = about_data(book.home, startup.source, startup.modalities)
-            note(book.home, "propose", proposal.name, **about(approval), **rows)
-            return book.add_proposal(signed, folder, approval)
+        record = StudyRecord(folder=folder, signed=SignedProposal(proposal, _NO_SIGNATURE))
+        yield UnsignedProposal(record=record, config=config, site=startup.site(folder, tell), stake=stake)
+
+
+def has_fixed_rows(record: StudyRecord, site: Site) -> bool:
+    """Return whether a study has started with rows of this site that no approval can replace."""
+    if record.start is None or not may_load(record, None):
+        return False
+    return task_named(record.proposal.task).has_fixed_rows(site)
 
 
 def require_approvable(home: Path, name: str) -> bool:
@@ -215,12 +256,15 @@ def require_approvable(home: Path, name: str) -> bool:
     return record.runs_at(signer.address)
 
 
-def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) -> StudyRecord:
+def approve_study(
+    home: Path, name: str, brought: Contribution, tell: Reporter, checked: str | None = None
+) -> StudyRecord:
     """Check a site's files against a proposal, keep where they are, and sign its approval.
 
     A member of a study that has started only corrects where its files are, and signs whom it exposes.
     Raises:
         ConflictError: the study takes no approval, or none of this member; or the site's policy refuses it.
+            Or what was `checked`, by its `check_hash`, is not what the study would use.
         LedgerFedError: the files or options do not fit the study; nothing is signed.
     """
     book = StudyBook(home)
@@ -230,15 +274,22 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     proposal, folder, exposed = record.proposal, record.folder, _exposed(file, brought.expose)
     least, lowers = _least_of(record, signer.address, brought.least, read_policy(book.home).least_members)
     require_allowed(book.home, name, Outline.proposed(proposal), len(record.invited))
-    if (
+    if checked is not None:
+        require_checked(checked, check_hash(proposal, brought.source, brought.modalities))
+    elif (
         brought.keeps_rows
         and (given := record.newest(signer.address))
         and given.answer.stance is Stance.APPROVE
     ):
-        if (given.answer.least, given.answer.lowers) != (least, lowers):
-            kept: dict[str, Any] = {key: getattr(given.answer, key) for key in ("stake", "exposes", "rules")}
-            signed = _signed(signer, record, Stance.APPROVE, least=least, lowers=lowers, **kept)
-            add_own_answer(book, record, signed, action=f"approve for {least} members")
+        standing = given.answer
+        exposes = tuple(dict.fromkeys([*standing.exposes, *exposed]))
+        if (standing.least, standing.lowers, standing.exposes) != (least, lowers, exposes):
+            kept: dict[str, Any] = {"stake": standing.stake, "rules": standing.rules}
+            signed = _signed(
+                signer, record, Stance.APPROVE, least=least, lowers=lowers, exposes=exposes, **kept
+            )
+            action = "approve" if exposed else f"approve for {least} members"
+            add_own_answer(book, record, signed, action=action)
         return book.record_in(folder)
     require_named(proposal.task, brought.task)
     _require_true_chain(book.home, record)
@@ -259,8 +310,14 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         modalities=resolved_places(brought.modalities),
     )
     startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
+    rows = about_data(book.home, site.source, site.modalities)
     record = book.record_in(folder)
     _require_open(record, signer.address)  # it may have started while the files were read
+    if has_fixed_rows(record, site):
+        if checked is not None:
+            raise ConflictError(ROWS_ARE_FIXED)
+        tell("note", ROWS_ARE_FIXED)
+        rows = {}
     needs_vote = settings.agrees_on_sizes and record.start is not None  # its node names the vote
     is_signed = _is_approved(record, signer.address, None if needs_vote else stake)
     with admitted(proposal, config, startup.site(folder, tell), has_started=record.start is not None):
@@ -280,7 +337,9 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
             said: dict[str, Any] = {"stake": stake, "least": least, "lowers": lowers, "exposes": exposes}
             signed = _signed(signer, record, Stance.APPROVE, rules=rules, **said)
-            add_own_answer(book, record, signed, **about_data(book.home, site.source, site.modalities))
+            add_own_answer(book, record, signed, **rows)
+        elif rows and newest is not None:  # an answer names no rows, so the one that stands covers these
+            note(book.home, "approve anew", record.name, **about(newest), **rows)
     return book.record_in(folder)
 
 

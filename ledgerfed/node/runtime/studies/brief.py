@@ -33,9 +33,10 @@ def exposures_in_words(record: StudyRecord) -> tuple[str, ...]:
     home = consortium_home(record.folder)
     file, me, exposures = require_founded(home), own_signer(home).address, Exposures(home)
     own = next((name for name, at in file.places.items() if file.addresses[at] == me), to_hex(me))
+    may_decline = record.waits_for(me) and me != record.proposal.author
     try:
         now = exposures.of(record, with_accepted=True)
-        absent = exposures.of(record, without=me, with_accepted=True) if record.waits_for(me) else []
+        absent = exposures.of(record, without=me, with_accepted=True) if may_decline else []
     except StoreError as error:
         return (f"what the differences from earlier studies show is not known: {error}",)
     return tuple(_words(own, now, absent))

@@ -90,7 +90,8 @@ class StudyDisclosure:
     """The fields up to `delta` are those of an `Outline`.
 
     Unless it `is_complete`, the configuration could not be derived, and the first of the `limits` says why.
-    `at_worst` is the most that others can learn of a patient.
+    `at_worst` is the most that others can learn of a patient. `weakened` are the controls on what is released
+    that are weaker than the defaults.
     """
 
     task: str
@@ -106,6 +107,7 @@ class StudyDisclosure:
     sizes: tuple[Size, ...]
     limits: tuple[str, ...]
     at_worst: str = "not known; assume that all that the study's code reads is disclosed"
+    weakened: tuple[str, ...] = ()
 
     def sections(self) -> tuple[Section, ...]:
         """Return it all in words; a later size has only what differs from the first."""
@@ -130,6 +132,7 @@ class StudyDisclosure:
         """Return the five answers on which a site can decide, by question; the `sections` have all.
 
         Each states the worst case. `exposed` are sentences on what the differences from earlier studies show.
+        Weakened redaction is said first.
         """
         sizes = " to ".join(str(count) for count in sorted({size.members for size in self.sizes}))
         if not self.is_complete:
@@ -145,13 +148,19 @@ class StudyDisclosure:
                 if self.epsilon is None
                 else f"{colluding}, who can take away all noise but this site's own"
             )
-        return {
+        answers = {
             "What is read": "; ".join(map(str, self.reads)),
             "What is computed": "; ".join(self.results) or f"a model of the task {self.task}",
             "What leaves this site": leaves,
             "Who can see this site's own figures": _sentences(*exposed, sees),
-            "What is at risk": _sentences(self.at_worst, _LEAVING),
         }
+        risk = _sentences(self.at_worst, _LEAVING)
+        if not self.weakened:
+            return answers | {"What is at risk": risk}
+        warning = (
+            f"redaction is weakened, so released results can show single patients: {'; '.join(self.weakened)}"
+        )
+        return {"What is at risk": _sentences(warning, risk)} | answers
 
     def lines(self) -> list[str]:
         """Return the `sections` for a terminal."""
@@ -233,7 +242,12 @@ def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> 
         sizes=tuple(_size(*size) for size in sizes),
         limits=(*_limits(outline), _FOR_GOOD),
         at_worst=_sentences(*_at_worst(outline, configs[-1])),
+        weakened=_weakened(configs[0]),
     )
+
+
+def _weakened(config: FederationConfig) -> tuple[str, ...]:
+    return tuple(DISCLOSURES[config.exchange].weakened(config))
 
 
 def _at_worst(outline: Outline, config: FederationConfig) -> Iterator[str]:
@@ -304,9 +318,9 @@ def _insiders(configs: Sequence[FederationConfig], members: Sequence[int]) -> It
     yield Reader(
         "auditors", "whoever gets an audit bundle, or a reader key for exact totals, from a member", what
     )
-    yield Reader(
-        "public", "readers of a released table, and of any other key", "redacted and rounded results"
-    )
+    weakened = "; ".join(_weakened(configs[0]))
+    released = f"results with weakened redaction: {weakened}" if weakened else "redacted and rounded results"
+    yield Reader("public", "readers of a released table, and of any other key", released)
 
 
 def _colluders(count: int, members: int) -> str:

@@ -5,8 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import hashlib
-import json
+import codecs
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -14,6 +13,7 @@ from typing import Any
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.node.runtime.studies.check_hash import rows_hash, settings_path
 from ledgerfed.protocol.charter import SignedAnswer
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.site_record import note
@@ -42,21 +42,9 @@ def about_data(home: Path, source: Source, modalities: Mapping[str, str]) -> dic
         if (place, source.query or "") == (Source(one.path or one.url).resolved().place, one.query)
         or (one.folder and Path(place).parent == Path(one.folder).resolve())
     )
-    mapping = {"mapping": Path(source.mapping).read_text("utf-8-sig")} if source.mapping else {}
-    digest = hashlib.sha256(_rows(place, source.query or "outcomes"))
-    for name in sorted(modalities):
-        digest.update(name.encode() + _rows(modalities[name], name))
-    return {"data": next(names, "a table without a name"), "rows": digest.hexdigest(), **mapping}
-
-
-def _rows(place: str, query: str) -> bytes:
-    """Return a digest of a query's answer, of a file, or of the names and sizes in a folder."""
-    if "://" in place:
-        from ledgerfed.data.tables.sql import run_query
-
-        return hashlib.sha256(json.dumps(run_query(place, query)[2], default=str).encode()).digest()
-    if (path := Path(place).expanduser()).is_dir():
-        files = sorted((str(one.relative_to(path)), one.stat().st_size) for one in path.rglob("*"))
-        return hashlib.sha256(json.dumps(files).encode()).digest()
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").digest()
+    entry = {"data": next(names, "a table without a name"), "rows": rows_hash(source, modalities)}
+    if (settings := settings_path(source)) is not None and settings.is_file():
+        written = settings.read_bytes()
+        is_wide = written.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        entry["mapping"] = written.decode("utf-16" if is_wide else "utf-8-sig", "replace")
+    return entry

@@ -14,6 +14,7 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Final, Protocol
 
+from ledgerfed.data.tables.consistent_read import require_unchanged
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError, LedgerFedError
 from ledgerfed.membership.data_use import KnownBy, Patients
@@ -135,6 +136,12 @@ def site_view(home: Path, name: str, brought: Brought | None, tell: Reporter) ->
     )
 
 
+def proposers_view(proposal: StudyProposal, config: FederationConfig, site: Site) -> SiteView:
+    """Return the overlap and the objections that `admitted` would find for a proposal that is not signed."""
+    home, patients = consortium_home(site.home), task_for(config).patients(site, config)
+    return _view(home, proposal, read_policy(home), Outline.of(config), patients, site.source, site.tell)
+
+
 def _pair(exposure: Exposure) -> tuple[str, str]:
     return exposure.earlier, exposure.site
 
@@ -187,6 +194,7 @@ def admitted(
     with locked(home / LOCK):
         view = _view(home, proposal, read_policy(home), outline, patients, site.source, site.tell)
         _refuse(home, proposal.name, view.objections)
+        require_unchanged()  # all is read, and nothing is kept yet
         if view.notice is not None:
             site.tell.once("note", view.notice)
         elif outline.round_to is not None:  # a policy that is written later has the present meaning in mind

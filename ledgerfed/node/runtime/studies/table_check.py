@@ -12,6 +12,7 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
 from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.node.runtime.storage.directory import own_signer
 from ledgerfed.node.runtime.studies.answering import Contribution, rules_to_sign
@@ -34,6 +35,14 @@ class TableCheck:
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
         return {"fits": self.problem is None, "problem": self.problem, "notes": [*self.notes]}
+
+
+def wanted_by(record: StudyRecord, named: str | None = None) -> tuple[WantedColumn, ...]:
+    """Return the columns that a study reads; none for a plug-in that the member has not `named`."""
+    if not may_load(record, named):
+        return ()
+    config = planned_configuration(record.proposal)
+    return task_for(config).wanted_columns(config)
 
 
 def check_table(record: StudyRecord, brought: Contribution, tell: Reporter) -> TableCheck | None:

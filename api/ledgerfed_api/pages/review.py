@@ -1,0 +1,112 @@
+"""The form of the review page, on which a custodian checks the site's data and signs a draft or an approval.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from urllib.parse import quote
+
+from fastapi import Request
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.node.runtime.studies.exposure import Exposures
+from ledgerfed.node.runtime.studies.overview import Part, StudySummary
+from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.datasets import OUTCOMES
+from ledgerfed.sdk.drafts import TASKS, SavedDraft
+from ledgerfed_api.pages.mapping_form import MappingRow, mapping_rows
+from ledgerfed_api.site_desk import SiteDesk
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReviewForm:
+    """What differs between the reviews of a draft and of a proposal.
+
+    Attributes:
+        check_path, sign_path: the two REST resources.
+        sent: the fields of both requests; `signed` are those of the signature alone.
+        label, question: the signing button's text, and what it asks.
+        copies_rows: whether the study keeps the rows as they are signed.
+        data: the chosen data set, of the `data_sets` that are offered.
+        trouble: why nothing can be checked, if so.
+        mapping: a row for each of the study's columns.
+        columns: the site's, among which a study without such rows has its roles chosen.
+        exposed: by member, the earlier study whose difference from this one shows its figures.
+    """
+
+    check_path: str
+    sign_path: str
+    sent: Mapping[str, str]
+    signed: Mapping[str, str]
+    label: str
+    question: str
+    copies_rows: bool
+    data: str
+    data_sets: Sequence[str] = ()
+    trouble: str = ""
+    mapping: Sequence[MappingRow] = ()
+    columns: Sequence[str] = ()
+    exposed: Mapping[str, str] = field(default_factory=dict)
+
+
+def draft_review(site: SiteDesk, draft: SavedDraft) -> ReviewForm:
+    """Return the form that proposes a draft."""
+    form = ReviewForm(
+        check_path=f"/v1/drafts/{draft.name}/check",
+        sign_path="/v1/studies",
+        sent={"digest": draft.digest},
+        signed={"draft": draft.name},
+        label="Propose and sign",
+        question=f"Sign that this site proposes {draft.name}, and takes part?",
+        copies_rows=draft.task == STATISTICS,
+        data=draft.data,
+    )
+    try:
+        return replace(form, mapping=mapping_rows(site.data(draft.data), draft.wanted(site.home)))
+    except LedgerFedError as error:
+        return replace(form, trouble=str(error))
+
+
+def may_approve_anew(study: StudySummary) -> bool:
+    """Return whether a custodian can still replace the data of the site's approval."""
+    return study.part is Part.APPROVED and study.state == Stage.PROPOSED and study.task in TASKS
+
+
+def approval_review(request: Request, study: StudySummary, record: StudyRecord) -> ReviewForm | None:
+    """Return the form that approves a proposal; None unless it waits for that, or the request has `data`."""
+    is_asked = study.part is Part.ASKED and bool(study.waits)
+    if not is_asked and not (may_approve_anew(study) and "data" in request.query_params):
+        return None
+    site = SiteDesk(request)
+    data_sets = [*site.site.datasets] if study.task in TASKS else []
+    chosen = request.query_params.get("data") or (data_sets[0] if len(data_sets) == 1 else "")
+    form = ReviewForm(
+        check_path=f"/v1/studies/{quote(study.name)}/check",
+        sign_path=f"/v1/studies/{quote(study.name)}/approval",
+        sent={"data": chosen},
+        signed={"proposal": to_hex(record.proposal.hash())},
+        label="Approve and sign" if is_asked else "Approve anew and sign",
+        question=f"Sign that this site takes part in {study.name}, with the data that you have checked?",
+        copies_rows=study.task == STATISTICS,
+        data=chosen,
+        data_sets=data_sets,
+        exposed={exposure.site: exposure.earlier for exposure in Exposures(site.home).of(record)},
+    )
+    if study.task not in TASKS:
+        why = "This study runs code on your server, so your IT approves it, in a terminal"
+        return replace(form, trouble=f"{why}. You can decline it here.")
+    if not data_sets:
+        return replace(form, trouble="This site has no data set yet; your IT declares one in site.toml.")
+    if not chosen:
+        return form
+    try:
+        rows = mapping_rows(site.data(chosen), wanted_by(record))
+        return replace(form, mapping=rows, columns=() if rows else site.data(chosen).headings(OUTCOMES))
+    except LedgerFedError as error:
+        return replace(form, trouble=str(error))

@@ -1,0 +1,150 @@
+"""What a custodian reads before signing: the same for the site that proposes and for those that approve.
+
+A review signs nothing. All of it comes from one `consistent_read`, whose hash the signature takes.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Unpack
+
+from ledgerfed.data.tables.consistent_read import consistent_read, require_unchanged
+from ledgerfed.data.tables.source import Source
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.modality_tables import Places
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.wanted_columns import ColumnCount
+from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.studies.answering import ROWS_ARE_FIXED, has_fixed_rows, unsigned_proposal
+from ledgerfed.node.runtime.studies.brief import exposures_in_words
+from ledgerfed.node.runtime.studies.check_hash import check_hash
+from ledgerfed.node.runtime.studies.disclosing import disclosure_of
+from ledgerfed.node.runtime.studies.recording import about_data
+from ledgerfed.node.runtime.studies.site_view import SiteView, proposers_view
+from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.node.runtime.task import task_for
+from ledgerfed.sdk.keywords import ApproveKeywords, Place
+from ledgerfed.sdk.signature import with_keywords
+from ledgerfed.sdk.studies import Mapped, contribution_of, prepare_proposal, with_data_set
+from ledgerfed.sdk.study_view import study_view
+from ledgerfed.sdk.values import file_errors
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Review:
+    """How a site's data fit a study.
+
+    Attributes:
+        problem: why a signature would be refused, if it would.
+        brief: the five lines, by question.
+        weakened: the controls on what is released that are weaker than the defaults.
+        columns: the site's own counts of each column.
+        notes: how the data are read, and what else the custodian should know.
+        checked: the hash of plan, mapping and rows for `approve` or `propose`; empty with a `problem`.
+    """
+
+    problem: str | None = None
+    brief: Mapping[str, str] = field(default_factory=dict)
+    weakened: tuple[str, ...] = ()
+    columns: tuple[ColumnCount, ...] = ()
+    notes: tuple[str, ...] = ()
+    checked: str = ""
+
+
+def review_approval(
+    home: Path, name: str, table: Place, given: ApproveKeywords, mapped: Mapped, tell: Reporter
+) -> Review:
+    """Return the review of an approval with these arguments; NotFoundError: there is no such study."""
+    record = StudyBook(home).named(name)
+    columns: tuple[ColumnCount, ...] = ()
+    try:
+        with file_errors(), consistent_read():
+            brought = contribution_of(home, name, table, given, mapped)
+            checked = check_hash(record.proposal, brought.source, brought.modalities)
+            columns = count_columns(record, brought.source, brought.modalities)
+            view = study_view(home, name, tell, brought=brought, task=given["task"])
+            require_unchanged()
+    except LedgerFedError as error:
+        return Review(problem=str(error), columns=columns)
+    assert view.site is not None
+    assert view.disclosure is not None
+    notes = [*(view.table.notes if view.table else ()), *view.site.brief_lines()]
+    notes += [f"your approval shows all members this rule from your cases: {rule}" for rule in view.rules]
+    if has_fixed_rows(record, brought.site(record.folder, tell)):
+        notes.append(ROWS_ARE_FIXED)
+    problem = (view.table.problem if view.table else None) or _refusal(view.site)
+    return Review(
+        problem=problem,
+        brief=view.brief,
+        weakened=view.disclosure.weakened,
+        columns=columns,
+        notes=tuple(notes),
+        checked="" if problem else checked,
+    )
+
+
+def review_proposal(
+    home: Path,
+    name: str,
+    table: Place,
+    *,
+    purpose: str,
+    given: Mapping[str, Any],
+    mapped: Mapped,
+    tell: Reporter,
+) -> Review:
+    """Return the review of a proposal with these arguments."""
+    try:
+        with file_errors(), consistent_read():
+            table, given = with_data_set(home, table, given, mapped)
+            prepared = prepare_proposal(home, name, table, purpose, given, tell, watches=True)
+            with unsigned_proposal(home, prepared.offer, prepared.founder, prepared.tell) as unsigned:
+                record, site = unsigned.record, unsigned.site
+                checked = check_hash(record.proposal, site.source, site.modalities)
+                columns = count_columns(record, site.source, site.modalities)
+                view = proposers_view(record.proposal, unsigned.config, site)
+                disclosure = disclosure_of(record, record.proposal.task)
+                brief = disclosure.brief(exposures_in_words(record))
+            require_unchanged()
+    except LedgerFedError as error:
+        return Review(problem=str(error))
+    problem = _refusal(view)
+    return Review(
+        problem=problem,
+        brief=brief,
+        weakened=disclosure.weakened,
+        columns=columns,
+        notes=(*view.brief_lines(), *prepared.describe(settings_of(record.proposal)).lines()),
+        checked="" if problem else checked,
+    )
+
+
+@with_keywords
+def is_as_recorded(
+    home: Path, entry: Mapping[str, Any], table: Place, mapped: Mapped, **given: Unpack[ApproveKeywords]
+) -> bool:
+    """Return whether an approval would now take the rows and the mapping of an entry in the site's record."""
+    with file_errors():
+        brought = contribution_of(home, entry["study"], table, given, mapped)
+        present = about_data(home, brought.source, brought.modalities)
+    return all(present.get(key) == entry.get(key) for key in ("rows", "mapping"))
+
+
+def count_columns(record: StudyRecord, source: Source, modalities: Places) -> tuple[ColumnCount, ...]:
+    """Return how many values of each wanted column are missing, or outside the codebook."""
+    from ledgerfed.sdk.missing_values import count_missing
+
+    if not (wanted := wanted_by(record)):
+        return ()
+    config = planned_configuration(record.proposal)
+    return task_for(config).column_counts(source, config) or count_missing(wanted, source, modalities)
+
+
+def _refusal(site: SiteView) -> str | None:
+    return f"this site refuses it: {'; '.join(site.objections)}" if site.objections else None
