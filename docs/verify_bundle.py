@@ -2328,7 +2328,7 @@ class PlanRun:
         plan, self.sizes, self.sums = json.loads(canonical(config["basis"])), roster_sizes(config), []
         need(plan["plan"] in ("totals", "statistics"), f"this verifier knows no plan {plan['plan']!r:.80}")
         is_fixed = plan["plan"] == "totals"
-        self.steps = [fixed_steps(plan)] if is_fixed else statistics_steps(plan)
+        self.steps = [fixed_steps(plan)] if is_fixed else statistics_steps(plan, max(self.sizes))
         self.tables, self.asks = [{}] if is_fixed else [*running_tables(plan)], {}
         for k in range(len(self.steps)):
             self.answer(k, None)
@@ -2615,7 +2615,7 @@ def parts_of_values(a, b):
     return sorted({a, a + 1, *(start for start, _ in parts_of(a, b, 10)), b})
 
 
-def searched_quartiles(columns, shown, groups):
+def searched_quartiles(columns, shown, groups, counts_values):
     """Split the cells that hold a rank, until each is narrow. A place is (a, b, its rows, the rank in it)."""
 
     def place(ends, counts, rank):
@@ -2630,21 +2630,37 @@ def searched_quartiles(columns, shown, groups):
         low, high = (places[j, min(group, last), one][0] for one in (rank, rank + bool(rest)))
         return as_figure((low + Fraction(rest, 4) * (high - low)) * MILLIONTH)
 
+    def fill(key, ends, counts):
+        for span, rows in zip(pairwise(ends), counts, strict=True):
+            if rows:
+                filled[key][span] = filled[key].get(span, 0) + rows
+
+    def wide_cells():
+        cells = {(j, g, a, b) for (j, g, _), (a, b, *_) in places.items()}
+        if counts_values:
+            cells |= {(*key, *span) for key, own in filled.items() if len(own) <= 3 for span in own}
+        return sorted((j, g, a, b) for j, g, a, b in cells if is_wide(j, a, b))
+
+    filled = {}
     numeric, last, places = [j for j, one in enumerate(columns) if one.is_numeric], groups * (groups > 1), {}
     for j in numeric:
         ends = [int(x * 10**6) + (k == 32) for k, x in enumerate(columns[j].edges)]
         for group, counts in enumerate(shown[j]["counts"][: last + 1]):
             ranks = (((sum(counts) - 1) * q + up) // 4 for q in (1, 2, 3) for up in (0, 3) if any(counts))
             places |= {(j, group, rank): place(ends, counts, rank) for rank in ranks}
-    while cells := sorted({(j, g, a, b) for (j, g, _), (a, b, *_) in places.items() if is_wide(j, a, b)}):
+            filled[j, group] = {}
+            fill((j, group), ends, counts)
+    while cells := wide_cells():
         ends = {cell: parts_of_values(*cell[2:]) for cell in cells[:256]}
         quantity = "count", sum(len(own) - 1 for own in ends.values()), isqrt(2 * len(numeric)) + 1
         (totals,), _ = yield asked("parts", [quantity], [number for cell in ends for number in cell])
         rest = iter(totals)
         tallies = {cell: [*islice(rest, len(own) - 1)] for cell, own in ends.items()}
-        for key, (a, b, rows, rank) in places.items():
+        for cell, tally in tallies.items():
+            ends_if(min(tally) < 0 or sum(tally) != filled[cell[:2]].pop(cell[2:]), "inconsistent")
+            fill(cell[:2], ends[cell], tally)
+        for key, (a, b, _, rank) in places.items():
             if (cell := (*key[:2], a, b)) in ends:
-                ends_if(min(tallies[cell]) < 0 or sum(tallies[cell]) != rows, "inconsistent")
                 places[key] = place(ends[cell], tallies[cell], rank)
     for j in numeric:
         found = [
@@ -2654,6 +2670,9 @@ def searched_quartiles(columns, shown, groups):
             for group, counts in enumerate(shown[j]["counts"])
         ]
         shown[j].update(is_exact=True, quartiles=found)
+        if counts_values:
+            by_group = (sorted(filled[j, min(group, last)].items()) for group in range(groups + 1))
+            shown[j]["fine_counts"] = [[rows for _, rows in own] for own in by_group]
 
 
 def table_one(plan, analysis, table):
@@ -2682,7 +2701,7 @@ def table_one(plan, analysis, table):
     ends_if(further and min(totals[-1]) < 0, "inconsistent")
     if "rules" in plan:
         shown = [one | {"members": m} for one, m in zip(shown, totals[-1], strict=False)]
-        yield from searched_quartiles(columns, shown, len(names))
+        yield from searched_quartiles(columns, shown, len(names), plan["rules"] >= 10)
         table.update(members=totals[-1][-2], patients=totals[-1][-1])
     elif grids:
         yield from exact_quartiles(columns, shown, totals[-1], len(names))
@@ -2822,7 +2841,7 @@ def propensity_of(plan, analysis, table):
         own.update(status=end.args[0], about=end.args[1])
     table.update({key: own[key] for key in ("sums", "matrices") if key in table})
     ends_if("params" not in own, own["status"])
-    return shifted(fit.theta)
+    return shifted(fit.written_theta())
 
 
 def fates_of(analysis, cells, context, table):
@@ -3045,9 +3064,9 @@ def floor_of(squares):
     return max(FINE // 2**24, squares // 2**36)
 
 
-def swept_inverse(matrix, d):
+def swept_inverse(matrix, d, floor=floor_of):
     """Return the inverse of the first d rows and None, or None and the column because of which it fails."""
-    floors, now = [floor_of(matrix[j, j]) for j in range(d)], {pair: matrix[pair] for pair in upper_pairs(d)}
+    floors, now = [floor(matrix[j, j]) for j in range(d)], {pair: matrix[pair] for pair in upper_pairs(d)}
     for k in range(d):
         line = line_of(now, k, d)
         if (pivot := line[k]) <= floors[k]:
@@ -3062,25 +3081,25 @@ def swept_inverse(matrix, d):
     return {pair: -value for pair, value in now.items()}, None
 
 
-def partial_inverse(matrix, columns):
+def partial_inverse(matrix, columns, floor):
     """Return which of these columns are kept, and their inverse."""
     kept = [*columns]
-    while (found := swept_inverse(part_of(matrix, kept), len(kept)))[0] is None:
+    while (found := swept_inverse(part_of(matrix, kept), len(kept), floor))[0] is None:
         del kept[found[1]]
     return kept, found[0]
 
 
-def inverse_without(matrix, d, dropped):
+def inverse_without(matrix, d, dropped, floor):
     """Return what `swept_inverse` does for the other columns, with zeros in place of the dropped ones."""
     kept = [j for j in range(d) if j not in dropped]
-    inverse, failed = swept_inverse(part_of(matrix, kept), len(kept))
+    inverse, failed = swept_inverse(part_of(matrix, kept), len(kept), floor)
     if inverse is None:
         return None, kept[failed]
     return dict.fromkeys(upper_pairs(d), 0) | {(kept[i], kept[j]): x for (i, j), x in inverse.items()}, None
 
 
-def score_test(excess, variance, columns):
-    kept, inverse = partial_inverse(variance, columns)
+def score_test(excess, variance, columns, floor=floor_of):
+    kept, inverse = partial_inverse(variance, columns, floor)
     statistic = max(0, fine_form(inverse, [excess[j] for j in kept]))
     return {"chi2": fine_figure(statistic), "df": len(kept)}
 
@@ -3139,6 +3158,7 @@ class Regressed:
         self.context, self.t, self.is_exact, self.events = [], 0, False, None
         self.dispersion = self.scale = self.mean_weight = FINE
         self.may_drop, self.dropped, self.earlier = "rules" in plan, {}, None
+        self.rules, self.rounding = plan.get("rules", 8), 0
         self.has_cross = "rules" in plan and plan["min_cell"] > 1
         indicators = [term["is_indicator"] for term in self.terms[self.has_intercept :]]
         self.numeric = [
@@ -3157,7 +3177,10 @@ class Regressed:
         """Return the totals, of which reals have 128 places; those of a point are scaled."""
         self.t += 1
         self.table["sums"] += 1
-        self.table["matrices"] += has_triangle or step in ("first", "products", "start", "matrix", "mixed")
+        if has_triangle or step in ("first", "products", "start", "matrix", "mixed"):
+            self.table["matrices"] += 1
+            widest = max(bound for kind, _, bound in quantities if kind == "real")
+            self.rounding = FINE * 2 ** (widest * self.plan["largest"]).bit_length() // 2**53
         values, self.votes = yield asked(self.prefix + step, quantities, [*self.context, *numbers])
         scale = self.scale if step in ("start", "gradient", "matrix") else FINE
         pairs = zip(quantities, values, strict=True)
@@ -3179,13 +3202,19 @@ class Regressed:
             "cox": [("real", d, 2 * r), ("real", entries, d), ("count", 1, 1)],
         }[self.family]
 
+    def floor(self, squares, weight=FINE):
+        if self.rules < 10:
+            return floor_of(squares)
+        noise = self.scale * weight // FINE * self.rounding * (isqrt(self.table["members"]) or 1) // FINE
+        return max(min(2**7 * (noise or 1), FINE // 2**16), squares // 2**42)
+
     def inverted(self, matrix, size):
-        return inverse_without(matrix, size, {self.bins + j for j in self.dropped})
+        return inverse_without(matrix, size, {self.bins + j for j in self.dropped}, self.floor)
 
     def invert(self, matrix):
         """Set the inverse; of the first matrix, after dropping the slopes that are empty or aliased."""
         slopes = self.slopes() if self.may_drop and not self.t else ()
-        for j in (j for j in slopes if matrix[j, j] <= floor_of(0)):
+        for j in (j for j in slopes if matrix[j, j] <= self.floor(0)):
             self.dropped.setdefault(j - self.bins, "empty")
         while (found := self.inverted(matrix, self.bins + self.d))[1] in slopes:
             self.dropped[found[1] - self.bins] = "aliased"
@@ -3289,8 +3318,12 @@ class Regressed:
         b, has_events = len(terms), binary[s] or self.family == "poisson"
         if b > 1 or (b == s == 1 and has_events) or any(binary[j] for j in self.numeric):
             t = triangular(b + 1)
-            counts = spread("count", t + has_events * (t if b == s else b + 1))
-            (found,) = yield from self.ask("cross", [counts], shifted(cuts + [j * FINE for j in terms]))
+            of_events = has_events * (t if b == s else b + 1)
+            step = "patients" if self.rules >= 10 and "cluster_col" in self.plan else "cross"
+            counts = [spread("count", t + of_events)]
+            if step == "patients" and of_events:
+                counts.append(spread("count", of_events))
+            found, *others = yield from self.ask(step, counts, shifted(cuts + [j * FINE for j in terms]))
             is_binary = binary[s] and self.family != "cox"
             self.table["cross"] = {
                 "terms": terms,
@@ -3298,6 +3331,8 @@ class Regressed:
                 "events": found[t:],
                 "is_binary": is_binary,
             }
+            if others:
+                self.table["cross"]["others"] = others[0]
 
     def open_life_table(self):
         strata = self.methods.get("strata", []) * self.is_common
@@ -3322,8 +3357,31 @@ class Regressed:
             (totals,) = yield from self.ask("hazard", [("real", 2 * k, isqrt(k) + 2)])
             self.context += shifted(totals)
 
+    def narrow(self):
+        numeric = [j for j, term in enumerate(self.terms) if not term["is_indicator"]]
+        if not (numeric and self.analysis.get("narrows_ranges")):
+            return
+        (counts,) = yield from self.ask("ranges", [("count", 16 * len(numeric), isqrt(len(numeric)) + 1)])
+        self.terms = [*self.terms]
+        for j, rows in zip(numeric, chunks(counts, 16), strict=True):
+            h = min((k for k in range(16) if rows[k]), default=0)
+            low, high = int(self.terms[j]["low"]), int(self.terms[j]["high"])
+            a = sorted((low, 0, high))[1]
+            r = (max(high - a, a - low) + 2**h - 1) // 2**h
+            self.terms[j] = self.terms[j] | {"low": max(low, a - r), "high": min(high, a + r)}
+            self.context.append(h)
+
+    def written_theta(self):
+        """Return the coefficients for the ranges as the plan has them."""
+        terms = [*zip(self.theta, self.terms, self.analysis["terms"], strict=True)]
+        theta = [x * length_of(wide) // length_of(own) for x, own, wide in terms]
+        for x, own, wide in terms:
+            theta[0] += x * (twice_the_middle(wide) - twice_the_middle(own)) // length_of(own)
+        return theta
+
     def fit(self):
         """Find the estimate, and write what a fit that stands keeps even if its closing sums fail."""
+        yield from self.narrow()
         d, has_products = self.d, self.has_intercept or self.family == "gaussian"
         first = [("real", triangular(d + 1), d + 1)] if has_products else self.of_matrix()
         self.theta = [0] * (self.bins + d)
@@ -3432,7 +3490,7 @@ class Regressed:
         if self.family == "gaussian":
             self.theta = fine_times(self.inverse, q)
             rest = products[d, d] - fine_dot(self.theta, q)
-            ends_if(rest <= floor_of(products[d, d]), "collinear", self.analysis["outcome"]["name"])
+            ends_if(rest <= self.floor(products[d, d]), "collinear", self.analysis["outcome"]["name"])
             self.dispersion = rest // (n - self.p)
             if self.k:
                 theta = [*self.theta, self.dispersion, self.dispersion // 4]
@@ -3613,6 +3671,8 @@ class Closing:
             numbers += fit.scaled(value * FINE // error for value in moved)
             moves.append(Fraction(error, FINE * below))
         numbers += [number for j in self.shown for number in (j * FINE, self.error(j))]
+        if c and fit.rules >= 10:
+            numbers += [0 if j in fit.dropped else max(FINE, self.error(j)) for j in range(d)]
         parts, factors = [[]] * 7, [1, 1, fit.most, fit.most, 1, 1, 1]
         if any(sizes):
             parts = yield from self.ask("closing", sizes, numbers, factors, any(sizes[1::2]))
@@ -3627,7 +3687,7 @@ class Closing:
         if score:
             scale = fit.scale * fit.mean_weight // FINE
             score, variance = ([value * scale // FINE for value in own] for own in (score, variance))
-            found["ph_test"] = self.proportionality(score, symmetric(variance))
+            found |= self.proportionality(score, symmetric(variance))
         if self.estimates:
             found["heterogeneity"] = yield from self.heterogeneity(chunks(moments, 4))
         if fit.k:
@@ -3648,7 +3708,7 @@ class Closing:
         kept = [j for j in range(len(gradient)) if j + 1 not in self.fit.dropped]
         inverse = part_of(pooled, [j + 1 for j in kept])
         if information:
-            kept, inverse = partial_inverse(information, kept)
+            kept, inverse = partial_inverse(information, kept, self.fit.floor)
         for k, shift in enumerate(fine_times(inverse, [gradient[j] for j in kept])):
             j = kept[k] + 1
             both = (
@@ -3659,15 +3719,21 @@ class Closing:
         return found
 
     def proportionality(self, g, matrix):
+        def floor(squares):
+            return self.fit.floor(squares, self.fit.mean_weight)
+
         d, first = self.fit.d, len(g) - self.fit.d
-        kept, inverse = partial_inverse(matrix, range(first))
+        kept, inverse = partial_inverse(matrix, range(first), floor)
         lines = [[matrix[k, first + i] for k in kept] for i in range(d)]
         solved = [fine_times(inverse, line) for line in lines]
         excess = [g[first + i] - fine_dot(solved[i], [g[k] for k in kept]) for i in range(d)]
         rest = {
             (i, j): matrix[first + i, first + j] - fine_dot(solved[i], lines[j]) for i, j in upper_pairs(d)
         }
-        return [score_test(excess, rest, columns) for columns in [*zip(range(d)), range(d)]]
+        tested = {"ph_test": [*zip(range(d)), range(d)]}
+        if self.fit.rules >= 10 and "splines" in self.fit.analysis:
+            tested["ph_splines"] = [spline["terms"] for spline in self.fit.analysis["splines"]]
+        return {key: [score_test(excess, rest, terms, floor) for terms in own] for key, own in tested.items()}
 
     def heterogeneity(self, moments):
         empty, rest = dict.fromkeys(("q", "tau2", "coef", "variance")), iter(moments)
@@ -3711,7 +3777,9 @@ def running_tables(plan):
     return [{"name": one["name"], "kind": kind, "status": "running"} for one, kind, _ in analyses_of(plan)]
 
 
-def statistics_steps(plan):
+def statistics_steps(plan, largest=1):
+    plan = plan | {"largest": largest}
+
     def filtered(analysis, table, steps_of):
         if filters := len(analysis.get("subset", [])):
             (removed,), _ = yield asked("filters", [("count", filters, 1)])
@@ -4004,9 +4072,9 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 9, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 10, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
-    need(rules in (*FIRST_RULES[task], 7, 8, 9), f"rules {rules} do not decide {task}")
+    need(rules in (*FIRST_RULES[task], 7, 8, 9, 10), f"rules {rules} do not decide {task}")
     plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):

@@ -46,10 +46,8 @@ def _lines(chart: LineChart) -> Markup:
     xs = [x for curve in chart.curves for x in curve.x] or [0.0]
     ys = [y for curve in chart.curves for y in (*curve.y, *curve.lower, *curve.upper)] or [0.0]
     title = fitted(chart.y_title, _UPRIGHT)
-    if chart.of_shares:
-        y = linear_axis(title, 0.0 if min(ys) < 0.5 else min(*ys, 0.95), 1, ".0%")
-    else:
-        y = linear_axis(title, min(ys), max(ys))
+    make_axis = _share_axis if chart.of_shares else linear_axis
+    y = make_axis(title, min(ys), max(ys))
     plot = Plot(chart.title, linear_axis(fitted(chart.x_title, _TITLE), min(xs), max(xs)), y, _WIDTH)
     for curve, colour in zip(chart.curves, cycle(_COLOURS)):
         if curve.lower:
@@ -57,6 +55,16 @@ def _lines(chart: LineChart) -> Markup:
     for curve, (colour, dashes) in zip(chart.curves, cycle(LINES)):
         plot.curve(_points(curve, curve.y), curve.label, colour, dashes)
     return plot.svg()
+
+
+def _share_axis(title: str, lowest: float, highest: float) -> Axis:
+    """Return an axis in per cent: from 0 to 100, or only the end where the curves of a rare outcome stay."""
+    if 0 < highest < 0.5:
+        low, high = 0.0, highest
+    else:
+        low, high = 0.0 if lowest < 0.5 else min(lowest, 0.999), 1.0
+    axis = linear_axis(title, 100 * low, 100 * high)
+    return Axis(title, axis.low / 100, axis.high / 100, [(at / 100, f"{label}%") for at, label in axis.ticks])
 
 
 def _forest(figure: ForestPlot) -> Markup:

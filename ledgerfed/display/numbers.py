@@ -8,6 +8,8 @@ from typing import Final
 _SMALLEST, _LARGEST = 1e-4, 1e15
 """Beyond these, a number is mostly zeros, or has more digits than a float knows."""
 _DIGITS: Final = 4
+_FINEST_SHARE, _NARROWEST = 10, 1e-10
+"""What lies beyond so many decimals of a share, or this part of a number, may be the error of a float."""
 
 
 def needs_exponent(value: float) -> bool:
@@ -27,3 +29,25 @@ def readable(value: float) -> str:
     """Return a number for a sentence: 12,346, 98.5 or 1.04e-09."""
     whole = isfinite(value) and format_for(value) == ".0f"
     return format(value, ",.0f" if whole else f",.{_DIGITS}g")
+
+
+def share_decimals(share: float, least: int) -> int:
+    """Return the decimals, `least` or more, that give a share and its rest to 1 two significant digits."""
+    smaller = round(min(share, 1 - share), _FINEST_SHARE)
+    return max(least, 1 - floor(log10(smaller))) if smaller > 0 else least
+
+
+def decimals_for_size(rows: int) -> int:
+    """Return the decimals, two or more, of which the last stands for one to ten of so many rows."""
+    return max(2, len(str(rows)) - 1)
+
+
+def tell_apart(value: float, low: float, high: float) -> list[str]:
+    """Return a value and its interval as `readable` does, with more digits if the interval is narrow."""
+    numbers, largest = (value, low, high), max(abs(low), abs(high))
+    if not (isfinite(largest) and largest * _NARROWEST < high - low < largest / 100) or needs_exponent(
+        largest
+    ):
+        return [*map(readable, numbers)]
+    decimals = max(0, 1 - floor(log10(high - low)))
+    return [f"{number:,.{decimals}f}" for number in numbers]

@@ -33,6 +33,7 @@ from ledgerfed.protocol.fit_methods import (
     RANDOM,
     Category,
     Methods,
+    Shape,
     Spline,
 )
 from ledgerfed.protocol.versions import RULES, RULES_9, Rules, plan_rules
@@ -260,7 +261,8 @@ class Regression(Sparse):
     `guards` name the sets of rows that must not be empty, and `cross_table` the further cells that a model of
     categories alone gives away. None may be small in a model that is released. With a `propensity` model of a
     treatment, rows are weighted by it. `edges` are those of the life table that some Cox models need. From
-    rules 9 on, it names its `categories` and `splines`.
+    rules 9 on, it names its `categories` and `splines`, and from rules 10 on its `shapes` and whether it
+    `narrows_ranges`.
     """
 
     name: str
@@ -279,6 +281,8 @@ class Regression(Sparse):
     edges: tuple[Millionths, ...] = ()
     categories: tuple[Category, ...] = ()
     splines: tuple[Spline, ...] = ()
+    shapes: tuple[Shape, ...] = ()
+    narrows_ranges: bool = False
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -306,6 +310,8 @@ class Regression(Sparse):
         named = [own for one in self.categories for own in one.terms] + [one.terms for one in self.splines]
         are_whole = all(len(one.levels) == len(one.guards) == len(one.terms) + 1 for one in self.categories)
         are_known = all({*one.guards} <= guards for one in self.categories)
+        named += [shape.terms for shape in self.shapes]
+        are_known = are_known and {shape.guard for shape in self.shapes} <= guards
         if not (are_whole and are_known and all(own and {*own} <= slopes for own in named)):
             raise InvalidValueError(f"a category or a spline of {self.name!r} names a term that it lacks")
 
@@ -362,6 +368,12 @@ class Regression(Sparse):
         return 1 if is_count or self.family == COX else 2
 
     @property
+    def spline_terms(self) -> set[int]:
+        """The positions of the splines' pieces and of their interactions; none means anything by itself."""
+        pieces = [f":{self.terms[at].name}:" for spline in self.splines for at in spline.terms]
+        return {at for at, term in enumerate(self.terms) if any(name in f":{term.name}:" for name in pieces)}
+
+    @property
     def slopes(self) -> tuple[Term, ...]:
         """The terms without the intercept."""
         return self.terms[1:] if self.has_intercept else self.terms
@@ -411,6 +423,10 @@ class AnalysisPlan(Sparse, Document):
             )
         if self._uses_extended_methods() and not self.rule_set.has_extended_methods:
             raise InvalidValueError("a plan of an earlier release has none of the methods of rules 9")
+        if any(fit.shapes for fit in self.models) and not self.rule_set.guards_shapes:
+            raise InvalidValueError("a plan whose models have shapes names rules 10 or later")
+        if any(fit.narrows_ranges for fit in self.models) and not self.rule_set.narrows_ranges:
+            raise InvalidValueError("a plan whose models narrow their ranges names rules 10 or later")
         _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
         _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
         for table in self.describe:
@@ -437,9 +453,9 @@ class AnalysisPlan(Sparse, Document):
             raise InvalidValueError("a plan with flags has none of the methods of rules 8; set round_to")
 
     def _uses_extended_methods(self) -> bool:
-        fits = [*self.regressions, *filter(None, (fit.propensity for fit in self.regressions))]
         of_fits = (
-            one.categories or one.splines or one.methods.competing or one.methods.by_patient for one in fits
+            one.categories or one.splines or one.methods.competing or one.methods.by_patient
+            for one in self.models
         )
         of_curves = (one.is_adjusted or one.estimand != ATE for one in self.curves)
         return any((self.cluster_col, *of_fits, *of_curves))
@@ -464,6 +480,12 @@ class AnalysisPlan(Sparse, Document):
     def analyses(self) -> tuple[Analysis, ...]:
         """All analyses, in the order that `Ask.analysis` counts."""
         return (*self.describe, *self.curves, *self.regressions)
+
+    @property
+    def models(self) -> tuple[Regression, ...]:
+        """The regressions, and the propensity models of these and of curves."""
+        weighted: tuple[Curves | Regression, ...] = (*self.curves, *self.regressions)
+        return (*self.regressions, *filter(None, (analysis.propensity for analysis in weighted)))
 
     @property
     def codebook(self) -> dict[str, Variable]:

@@ -58,6 +58,14 @@ class Spline(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class Shape(Record):
+    """The position of a `guard` whose rows fix the shape of a curve, and those of that curve's `terms`."""
+
+    guard: int
+    terms: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Methods(Sparse):
     """The choices of a regression; `heterogeneity` has the positions of terms.
 

@@ -83,6 +83,8 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         one.is_numeric for table in plan.describe for one in plan.described(table)
     ):
         yield "ever finer counts around each quartile, until its first digits are known"
+        if plan.rule_set.counts_distinct_values:
+            yield "the rows with each value of a number that has at most three"
     if plan.cluster_col is not None:
         yield "the number of patients, and products of each patient's scores"
     if any(curves.by and not curves.is_adjusted for curves in plan.curves):
@@ -91,6 +93,10 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
         yield "derivatives with this site's own intercept, to compare a fit with that within sites"
     if plan.regressions and plan.rule_set.counts_cross_cells and plan.min_cell > 1:
         yield "the rows and events in each pair of a model's two-valued terms, to find small cells"
+    if any(fit.narrows_ranges for fit in plan.models):
+        yield "a coarse histogram of each numeric term, in a model with splines, powers or products"
+    if any(fit.shapes for fit in plan.models):
+        yield "the rows around each knot, and off a number's commonest values, to find small cells"
     if any(one.heterogeneity or one.cov_type == CLUSTER for one in methods):
         yield "squares of this site's own estimate or gradient, for heterogeneity and errors by site"
     if any(one.site_effects == RANDOM for one in methods):

@@ -60,7 +60,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 9)
+RULES: Final = Format("rules", 10)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 4)
 DIRECTORY: Final = Format("directory", 4)
@@ -115,7 +115,17 @@ class Rules:
       not finite is missing, and the error of a float moves no row across a limit;
     - `reads_local_time`: a time with a zone counts as the clocks there show it; otherwise as in UTC;
     - `shows_labels`: tables and figures call a column by its label and unit;
-    - `checks_units`: each site compares its own means with the pooled ones.
+    - `checks_units`: each site compares its own means with the pooled ones;
+    - `scales_pivot_floor`: a term is aliased only if the rounding of its sum hides it; otherwise also below a
+      fixed floor, which a generous range can reach;
+    - `narrows_ranges`: a model with splines, powers or products first narrows its ranges to the rows;
+    - `tests_splines_jointly`: a spline has one test of proportional hazards; otherwise one for each piece;
+    - `guards_shapes`: a model counts the rows that fix a spline, a polynomial or one level's slope;
+      otherwise a release redacts every spline;
+    - `counts_patients_by_outcome`: with a `cluster_col`, cross counts take a patient's event from any row;
+      otherwise from one arbitrary row;
+    - `counts_distinct_values`: Table 1 finds out whether a number has at most three values; otherwise a
+      release judges that by the histogram and the quartiles.
     """
 
     version: int
@@ -140,6 +150,12 @@ class Rules:
     reads_local_time: bool = False
     shows_labels: bool = False
     checks_units: bool = False
+    scales_pivot_floor: bool = False
+    narrows_ranges: bool = False
+    tests_splines_jointly: bool = False
+    guards_shapes: bool = False
+    counts_patients_by_outcome: bool = False
+    counts_distinct_values: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -183,8 +199,19 @@ RULES_9: Final = replace(
     checks_units=True,
 )
 """They also allow statistics plans that name them (`AnalysisPlan.rules`)."""
+RULES_10: Final = replace(
+    RULES_9,
+    version=10,
+    scales_pivot_floor=True,
+    narrows_ranges=True,
+    tests_splines_jointly=True,
+    guards_shapes=True,
+    counts_patients_by_outcome=True,
+    counts_distinct_values=True,
+)
 _BY_VERSION: Final = {
-    rules.version: rules for rules in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9)
+    rules.version: rules
+    for rules in (RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7, RULES_8, RULES_9, RULES_10)
 }
 
 

@@ -61,4 +61,4 @@ def test_a_risk_federation_names_no_other_rules(rules):
 def test_later_rules_ask_for_an_upgrade():
     document = risk_configuration("clinics", risk_basis(), 4).document()
     with pytest.raises(NewerVersionError, match="upgrade ledgerfed"):
-        FederationConfig.from_document(document | {"rules": 10})
+        FederationConfig.from_document(document | {"rules": 11})

@@ -36,7 +36,14 @@ def test_another_schema_is_another_version_of_the_directory():
 
 
 def test_the_command_prints_every_version():
-    expected = {"rules": 9, "contract": 3, "bundle": 4, "node_directory": 4, "backup": 3, "protocol": "LFR-2"}
+    expected = {
+        "rules": 10,
+        "contract": 3,
+        "bundle": 4,
+        "node_directory": 4,
+        "backup": 3,
+        "protocol": "LFR-2",
+    }
     assert called("version", "--json").document.items() >= expected.items()
     assert "\nnode directory 4\n" in called("version").out
 

@@ -27,7 +27,7 @@ from ledgerfed.audit.results import (
 )
 from ledgerfed.audit.results.study_curves import LogRank
 from ledgerfed.audit.results.study_differences import with_differences
-from ledgerfed.audit.results.study_guards import redacted_terms, why_withheld
+from ledgerfed.audit.results.study_guards import redacted_terms, why_redacted, why_withheld
 from ledgerfed.audit.results.study_incidence import as_estimated
 from ledgerfed.audit.results.study_parts import Part, flow_of
 from ledgerfed.audit.results.study_words import Row, problem_of
@@ -41,7 +41,7 @@ from ledgerfed.protocol.totals import progress_of
 NEAR: Final = 7
 """Two analyses whose rows differ by 1 to so many get a note."""
 _BY_GROUP: Final = (
-    *("groups", "counts", "missing", "mean", "variance", "quartiles"),
+    *("groups", "counts", "missing", "mean", "variance", "quartiles", "fine_counts"),
     *("edges", "at_risk", "at_end", "events", "censored", "beyond", "survival", "greenwood", "steps"),
     "blocks",
 )
@@ -212,7 +212,7 @@ def shown_table(
         notes = (*notes, f"a release withholds this model, because {why}")
     elif small := sorted(redacted_terms(analysis, table, plan) - {*blank}):
         named = ", ".join(analysis.terms[term].name for term in small)
-        notes = (*notes, f"a release redacts {named}, since a cell has too few rows or none")
+        notes = (*notes, f"a release redacts {named}, since {why_redacted(analysis, table, plan)}")
     parts = (
         *shown.parts,
         *study_methods.parts(analysis, table),

@@ -45,7 +45,8 @@ def _between(pair: tuple[_Group, _Group]) -> float | None:
         return abs(float(means[0] - means[1])) / sqrt(fmean(sd * sd for sd in spreads) or 1)
     if any(record["count"] is None for group in pair for record in group):
         return None
-    one, other = (np.array([record["percent"] for record in group]) / 100 for group in pair)
+    counts = np.array([[record["count"] for record in group] for group in pair], np.float64)
+    one, other = counts / counts.sum(axis=1, keepdims=True)
     covariance = (np.diag(one + other) - np.outer(one, one) - np.outer(other, other)) / 2
     if not (one * other).any():
         return None

@@ -49,7 +49,11 @@ def covariance_of(fit: Regression, table: Table) -> NDArray[np.float64]:
 
 
 def rows(fit: Regression, table: Table, *, rounded: bool = False) -> Iterator[Row]:
-    """Yield a row for each term, `rounded` to the third digit of its error; a ratio beyond floats is None."""
+    """Yield a row for each term, `rounded` to the third digit of its error.
+
+    A ratio is None beyond floats, and for a piece of a spline, which cannot change while the others stay.
+    """
+    pieces = fit.spline_terms
     for place, (term, text) in enumerate(zip(fit.terms, table["params"], strict=True)):
         if place in table.get("blank", ()):
             yield term.name, *[None] * (len(HEADER) - 1)
@@ -60,8 +64,9 @@ def rows(fit: Regression, table: Table, *, rounded: bool = False) -> Iterator[Ro
             coefficient, error = (round(one, 2 - floor(log10(error))) for one in (coefficient, error))
         low, high = coefficient - Z_95 * error, coefficient + Z_95 * error
         test = (z := coefficient / error, erfc(abs(z) / sqrt(2))) if error else (None, None)
+        has_ratio = fit.family in RATIOS and place not in pieces
         ratios = (
-            exp(value) if fit.family in RATIOS and value < _LARGEST_EXPONENT else None
+            exp(value) if has_ratio and value < _LARGEST_EXPONENT else None
             for value in (coefficient, low, high)
         )
         yield term.name, coefficient, error, *test, low, high, *ratios

@@ -6,7 +6,8 @@ is left, or if its outcome or treatment has a small cell. Before, any small cell
 A model, like its propensity model, needs `min_cell` rows:
 - in each guard and each cell of the cross table that its plan names;
 - in whatever its binary terms single out together (`small_cells`), and at both values of a binary outcome;
-- if all terms are binary, among the events of each such cell, and for a binary outcome among the others too.
+- if all terms are binary, among the events of each such cell, and for a binary outcome among the others too;
+- in each guard that fixes a spline, a polynomial or a level's slope. Rules 9 have none, and so no spline.
 
 A rough fit is withheld, since an empty cell of a numeric term can end so.
 A plan of rules 8 has no cross counts. Its model is withheld where it is known to need them.
@@ -17,6 +18,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 import numpy as np
 
@@ -26,8 +28,11 @@ from ledgerfed.audit.results.study_words import ROUGH, Table
 from ledgerfed.consensus.totals.statistics.linear import symmetric
 from ledgerfed.consensus.totals.statistics.newton import SEPARATED
 from ledgerfed.protocol.analysis_plan import BINOMIAL, MILLION, AnalysisPlan, Regression, Term
-from ledgerfed.protocol.fit_methods import NONROBUST, RANDOM
+from ledgerfed.protocol.fit_methods import NONROBUST, RANDOM, Shape
 from ledgerfed.protocol.payload import row_start
+
+_SIMPLER: Final = "use fewer or other knots, or fewer terms"
+UNGUARDED_SPLINE: Final = "rules 9 did not count the rows between a spline's knots; run it as a new study"
 
 
 def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | None:
@@ -43,6 +48,8 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
         and fit.slopes
         and len(redacted_terms(fit, table, plan)) == len(fit.terms)
     ):
+        if lacks_spline_guards(fit, plan) or _small_shapes(fit, table, plan.min_cell):
+            return why_redacted(fit, table, plan)
         return f"each term has a cell with fewer rows or events than min_cell = {plan.min_cell}; merge levels"
     if table["status"] == ROUGH:
         return f"a cell without events can be why {table['about']} has not converged; drop that term"
@@ -57,11 +64,25 @@ def cells_by_arm(propensity: Table) -> dict[int, list[int]]:
     """Return the two-by-two table of the treatment with each binary slope that has cross counts."""
     if (cross := propensity.get("cross")) is None:
         return {}
-    (everybody, *rows), (treated, *events) = cross["rows"], cross["events"]
+    (treated, *events), (controls, *others) = cross["events"], _without_event(cross)
     return {
-        term: [both, having - both, treated - both, everybody - treated - having + both]
-        for term, having, both in zip(cross["terms"], rows, events, strict=False)
+        term: [of_treated, of_controls, treated - of_treated, controls - of_controls]
+        for term, of_treated, of_controls in zip(cross["terms"], events, others, strict=False)
     }
+
+
+def why_redacted(fit: Regression, table: Table, plan: AnalysisPlan) -> str:
+    """Return the reason for a fit that has `redacted_terms`."""
+    if lacks_spline_guards(fit, plan):
+        return UNGUARDED_SPLINE
+    for shape in _small_shapes(fit, table, plan.min_cell):
+        return f"there are fewer {fit.guards[shape.guard]} than min_cell = {plan.min_cell}; {_SIMPLER}"
+    return "a cell has too few rows or none"
+
+
+def lacks_spline_guards(fit: Regression, plan: AnalysisPlan) -> bool:
+    """Return whether a fit has a spline whose rows its rules did not count."""
+    return bool(fit.splines) and plan.min_cell > 1 and not plan.rule_set.guards_shapes
 
 
 def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int]:
@@ -90,7 +111,23 @@ def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int
             found |= {*range(len(fit.terms))} if interacts else {own[0] for own in one.terms}
     if "cross" in table:
         found |= _in_small_cells(fit, table, plan.min_cell)
+    found |= {term for shape in _small_shapes(fit, table, plan.min_cell) for term in shape.terms}
+    if lacks_spline_guards(fit, plan):
+        found |= fit.spline_terms
     return found | {0} if found and fit.has_intercept else found
+
+
+def _small_shapes(fit: Regression, table: Table, least: int) -> list[Shape]:
+    """Return the shapes that rest on few rows, but not of two-valued terms, which cross counts guard."""
+    crossed = {term + fit.has_intercept for term in table.get("cross", {}).get("terms", ())}
+    return [shape for shape in fit.shapes if table["cells"][shape.guard] < least and {*shape.terms} - crossed]
+
+
+def _without_event(cross: Table) -> list[int]:
+    """Return the cross counts of the rows without an event, as far as there are those of events."""
+    if "others" in cross:
+        return [*cross["others"]]
+    return [rows - events for rows, events in zip(cross["rows"], cross["events"], strict=False)]
 
 
 def _small_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
@@ -102,7 +139,7 @@ def _small_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[
     cross = table.get("cross", {"events": ()})
     if cross["events"] and cross["events"][0] < plan.min_cell:
         yield "events"
-    if cross["events"] and cross["is_binary"] and cross["rows"][0] - cross["events"][0] < plan.min_cell:
+    if cross["events"] and cross["is_binary"] and _without_event(cross)[0] < plan.min_cell:
         yield "rows without an event"
 
 
@@ -114,8 +151,8 @@ def _in_small_cells(fit: Regression, table: Table, least: int) -> set[int]:
     rows = np.array(symmetric(cross["rows"], len(terms)), np.float64)
     tables: list[tuple[Numbers, Numbers | None]] = [(rows, None)]
     if cross["events"] and len(cross["terms"]) == len(fit.slopes):  # else no cross table follows
-        events = np.array(symmetric(cross["events"], len(terms)), np.float64)
-        tables += [(one, rows) for one in (events, rows - events)[: 1 + cross["is_binary"]]]
+        outcomes = [cross["events"], _without_event(cross)] if cross["is_binary"] else [cross["events"]]
+        tables += [(np.array(symmetric(counts, len(terms)), np.float64), rows) for counts in outcomes]
     kept = [at for at, term in enumerate(terms) if term not in dropped]
     return {terms[at] for counts, of in tables for at in in_short_combinations(counts, least, kept, of)} - {
         -1

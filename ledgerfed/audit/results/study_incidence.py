@@ -53,7 +53,7 @@ def _curve(blocks: Sequence[Any], edges: Sequence[int], followed: int) -> dict[s
         [block[4] if block[4:] else [*zip(block[3], block[3], strict=True)] for block in blocks], np.float64
     )
     weights, squares = sums.reshape(-1, 3, 2).transpose(2, 0, 1)
-    incidence, variance = _aalen_johansen(weights, squares, [block[2] for block in blocks])
+    incidence, variance = aalen_johansen(weights, squares, [block[2] for block in blocks])
     bins = np.array(
         [max(0, bisect_left(edges, round(float(block[1]) * MILLION)) - 1) for block in blocks], np.intp
     )
@@ -79,7 +79,7 @@ def free_of_event(incidence: float, variance: float) -> tuple[float, float | Non
     return (rest, variance / rest**2) if rest > _NOTHING else (0.0, None)
 
 
-def _aalen_johansen(weights: Floats, squares: Floats, are_tied: Sequence[bool]) -> tuple[Floats, Floats]:
+def aalen_johansen(weights: Floats, squares: Floats, are_tied: Sequence[bool]) -> tuple[Floats, Floats]:
     """Return the incidence and its variance after each block; the sums [blocks, 3] are by fate."""
     stays = np.where(are_tied, 1.0, 0.5)
     at_risk = np.maximum(weights.sum(axis=1)[::-1].cumsum()[::-1] - (1 - stays) * weights[:, 0], 1e-300)

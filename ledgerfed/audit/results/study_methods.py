@@ -48,14 +48,8 @@ def parts(fit: Regression, table: Table) -> Iterator[Part]:
         spreads = tuple(_heterogeneity(fit, one) for one in table["heterogeneity"])
         yield Part(HETEROGENEITY, "Heterogeneity between sites", header_of_spread, spreads)
     if "ph_test" in table:
-        tests = zip((*(term.name for term in fit.terms), "GLOBAL"), table["ph_test"], strict=True)
         title = f"Test of proportional hazards (time transform: {fit.methods.ph_test})"
-        yield Part(
-            PH_TEST,
-            title,
-            ("term", "statistic", "df", "p"),
-            tuple((name, *_test(one)) for name, one in tests),
-        )
+        yield Part(PH_TEST, title, ("term", "statistic", "df", "p"), tuple(_ph_tests(fit, table)))
     if fit.propensity is not None:
         title = f"Balance: standardised differences of {fit.propensity.outcome.name} against the others"
         yield Part(
@@ -153,8 +147,11 @@ def _on_sites(fit: Regression, table: Table) -> Iterator[str]:
     def effect(value: float) -> str:
         return f"{exp(min(value, 700)) if ratio else value:.3g}"
 
+    pieces = {fit.terms[at].name for at in fit.spline_terms}
     found = [
-        f"{name}" if within is None else f"{name} (about {effect(within)}, against {effect(pooled)} here)"
+        f"{name}"
+        if within is None or name in pieces
+        else f"{name} (about {effect(within)}, against {effect(pooled)} here)"
         for name, pooled, within, _ in _differing(fit, table)
     ]
     if found:
@@ -188,6 +185,18 @@ def _heterogeneity(fit: Regression, one: Table) -> Row:
     error = sqrt(max(0, float(one["variance"])))
     estimate = coefficient, error, coefficient - Z_95 * error, coefficient + Z_95 * error
     return name, members, *test, figure(one["tau2"]), *estimate
+
+
+def _ph_tests(fit: Regression, table: Table) -> Iterator[Row]:
+    """Yield the test of each term and of all; where the rules have it, a spline has one for its pieces."""
+    *of_terms, of_all = table["ph_test"]
+    rows = {at: (fit.terms[at].name, *_test(test)) for at, test in enumerate(of_terms)}
+    for spline, test in zip(fit.splines, table.get("ph_splines", ()), strict=False):
+        is_whole = {*spline.terms}.isdisjoint(table.get("blank", ()))
+        rows = {at: row for at, row in rows.items() if at not in spline.terms[1:]}
+        rows[spline.terms[0]] = f"rcs({spline.column})", *(_test(test) if is_whole else (None, 0, None))
+    yield from rows.values()
+    yield "GLOBAL", *_test(of_all)
 
 
 def _test(one: Table) -> Row:

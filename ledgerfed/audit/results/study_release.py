@@ -3,10 +3,9 @@
 The rules are those of output checking in trusted research environments:
 - a count below `min_cell` is redacted, zero too. Any other is rounded to a multiple of `round_to`;
 - margins and percentages follow from the rounded cells;
-- a curve is computed again from its rounded cumulative counts. Its log-rank tests stay exact, and its
-  medians keep three digits;
+- a curve is computed again from its rounded cumulative counts (`study_release_curves`);
 - a model has no covariance matrix and no pull. A small cell redacts terms, or withholds it (`study_guards`).
-  Beside a redacted term, the others keep three digits of their errors;
+  Beside a redacted term, the others keep three digits of their errors, and so do the further tables;
 - a model that is withheld and one that fails for its rows read alike, and name no term or level;
 - a released result holds nothing of the exact one that it does not show.
 
@@ -15,21 +14,30 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import Final
+from math import inf
+from typing import Any, Final
 
 from ledgerfed.audit.results import study_describe, study_fits, study_methods, study_splines
 from ledgerfed.audit.results.study import Shown, counts_rows_twice, on_neighbours, on_sites
 from ledgerfed.audit.results.study_differences import with_differences
 from ledgerfed.audit.results.study_estimable import without_terms
-from ledgerfed.audit.results.study_guards import redacted_terms, why_withheld
-from ledgerfed.audit.results.study_parts import FLOW
+from ledgerfed.audit.results.study_guards import (
+    UNGUARDED_SPLINE,
+    lacks_spline_guards,
+    redacted_terms,
+    why_withheld,
+)
+from ledgerfed.audit.results.study_parts import FLOW, Part
 from ledgerfed.audit.results.study_release_counts import (
     Rule,
     released_flow,
     released_table_one,
+    to_third_digit,
 )
 from ledgerfed.audit.results.study_release_curves import released_curves
+from ledgerfed.audit.results.study_words import Table
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
 
@@ -99,28 +107,53 @@ def _with_figures(bare: Shown, exact: Shown, plan: AnalysisPlan, rule: Rule) -> 
 def _released_fit(bare: Shown, exact: Shown, fit: Regression, plan: AnalysisPlan, rule: Rule) -> Shown:
     events, blank = exact.table["events"], redacted_terms(fit, exact.table, plan)
     left = without_terms(exact.table, blank) if blank else exact.table
+    is_redacted = bool(blank) and plan.min_cell > 1
+    if is_redacted and "ph_test" in left:  # the test of all terms has the redacted ones in it
+        left = {**left, "ph_test": [*left["ph_test"][:-1], {"chi2": "0", "df": 0}]}
     table = {key: exact.table[key] for key in ("sums", "matrices", "dispersion") if key in exact.table}
     table |= {key: rule.count(exact.table[key]) for key in ("rows", "patients") if key in exact.table}
     table |= {"events": events and rule.count(events)}
-    redacted = [
-        f"terms without figures have a cell of fewer than {rule.min_cell} rows or events, or no estimate"
-    ]
-    rounded = [f"the numbers of rows and events are rounded to {rule.round_to}"] * (rule.round_to > 1)
-    of_methods = () if plan.has_flags else study_methods.notes(fit, left, plan, rule.count)
-    notes = (*redacted * bool(blank), *study_fits.notes(fit, {**left, "left_out": 0}), *of_methods, *rounded)
-    parts = (
-        () if plan.has_flags else (*study_methods.parts(fit, left), *study_splines.parts(fit, left, blank))
-    )
+    if is_redacted and "dispersion" in table:
+        table["dispersion"] = f"{float(table['dispersion']):.3g}"
+    parts = []
+    if not plan.has_flags:
+        for part in (*study_methods.parts(fit, left), *study_splines.parts(fit, left, blank)):
+            if part.name == study_methods.BALANCE:
+                parts.append(study_methods.released_balance(part, left, rule.count))
+            else:
+                parts.append(_with_three_digits(part) if is_redacted else part)
     return replace(
         bare,
-        rows=tuple(study_fits.rows(fit, left, rounded=bool(blank) and plan.min_cell > 1)),
+        rows=tuple(study_fits.rows(fit, left, rounded=is_redacted)),
         table=table,
-        notes=notes,
-        parts=tuple(
-            study_methods.released_balance(part, left, rule.count)
-            if part.name == study_methods.BALANCE
-            else part
-            for part in parts
-        ),
+        notes=tuple(_notes_of_fit(fit, left, plan, rule)),
+        parts=tuple(parts),
         references=exact.references,
     )
+
+
+def _notes_of_fit(fit: Regression, table: Table, plan: AnalysisPlan, rule: Rule) -> Iterator[str]:
+    if table.get("blank") and rule.min_cell > 1:
+        small = f"a cell of fewer than {rule.min_cell} rows or events"
+        yield f"terms without figures have {small}, or no estimate"
+    elif table.get("blank"):
+        yield "terms without figures have no estimate"
+    if lacks_spline_guards(fit, plan):
+        yield f"splines are redacted, since {UNGUARDED_SPLINE}"
+    yield from study_fits.notes(fit, {**table, "left_out": 0})
+    if not plan.has_flags:
+        yield from study_methods.notes(fit, table, plan, rule.count)
+    yield from study_splines.notes(fit, ())
+    if rule.round_to > 1:
+        yield f"the numbers of rows and events are rounded to {rule.round_to}"
+
+
+def _with_three_digits(part: Part) -> Part:
+    """Return a table whose figures end at their own third digit, or at that of their error if it is finer."""
+
+    def round_cell(row: Mapping[str, Any], name: str) -> Any:
+        if not isinstance(cell := row[name], float) or name == "value":  # a spline's grid is of the plan
+            return cell
+        return to_third_digit(cell, min(abs(cell), row.get("se") or inf))
+
+    return replace(part, rows=tuple(tuple(round_cell(row, name) for name in row) for row in part.records()))

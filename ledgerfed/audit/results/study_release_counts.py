@@ -4,11 +4,11 @@ Rules:
 - no redacted count follows from the other counts. Where it would, a size or a column's largest cell is
   rounded down instead of up. Other rows give that table by plain rounding, so knowing the rule is no help;
 - the rows that remain in a flow of patients are sums of its rounded counts;
-- a mean, an SD and quartiles need `min_cell` rows outside the fullest bin. With three bins or fewer they give
-  the counts away, so then each needs so many. They are rounded to the SD's third digit, and from rules 9
-  on quartiles keep three digits of their own;
-- from rules 9 on, a percentage is of the rounded group size less the missing values. There is none where 100
-  would stand beside a redacted cell.
+- a mean, an SD and quartiles need `min_cell` rows off the commonest value. With three values or fewer they
+  give the counts away, so then each needs so many. They are rounded to the SD's third digit, and quartiles
+  keep three digits of their own;
+- a percentage is of the column's rounded cells. Where one of these is redacted, it is of the rounded group
+  size less the missing values, and there is none where 100 would stand beside the redacted cell.
 
 Internal: it may change in any release.
 """
@@ -24,12 +24,11 @@ from typing import Any, Final
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_parts import Part
 from ledgerfed.audit.results.study_words import Row
+from ledgerfed.consensus.totals.statistics.quartile_search import FEW_VALUES
 
 Count = int | None
 """None is redacted."""
 _FIGURES: Final = ("mean", "sd", "q25", "median", "q75")
-_DETERMINED: Final = 3
-"""A size, a mean and an SD are three equations."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +61,15 @@ class Rule:
         """Return the middle of a count's step."""
         return exact and -(-exact // self.step) * self.step - self.step // 2
 
+    def hides(self, exact: int) -> bool:
+        """Return whether a curve's count is redacted."""
+        return 0 < self.midpoint(exact) < self.min_cell
+
+    @property
+    def fewest_at_risk(self) -> int:
+        """Where a curve ends: its four rounded counts can be off by two steps in all."""
+        return 2 * self.step
+
 
 def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     """Return Table 1 in the rows of the `exact` one."""
@@ -72,22 +80,22 @@ def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     ]
     sizes = [size for size, _ in groups]
     rows: list[Row] = []
-    is_of_rules_9 = exact.plan is not None and exact.plan.rules is not None
     for at, (_, records) in enumerate(groupby(exact.records(), lambda row: row["column"])):
         of_column = [cells[at] for _, cells in groups]
-        rows += _rows_of_column(columns[at], [*records], of_column, rule, sizes if is_of_rules_9 else None)
+        rows += _rows_of_column(columns[at], [*records], of_column, rule, sizes)
     if (whole := _margin(sizes)) is None:
         return bare
-    notes = [
-        f"counts below {rule.min_cell} are redacted, with any figure that would show one"
-        * (rule.min_cell > 1),
-        f"counts are rounded to {rule.round_to}" * (rule.round_to > 1),
-        "totals are of the counts that are shown, and percentages of a group's size less its missing values"
-        if is_of_rules_9
-        else "totals and percentages are of the counts that are shown",
-    ]
+    notes = []
+    if rule.min_cell > 1:
+        notes.append(f"counts below {rule.min_cell} are redacted, with any figure that would show one")
+    if rule.round_to > 1:
+        notes.append(f"counts are rounded to {rule.round_to}")
+        notes.append(
+            "totals leave out redacted counts. Percentages, without missing values, and standardised "
+            "differences follow from the rounded figures"
+        )
     table = {"rows": whole, "groups": [*sizes, whole]}
-    return replace(bare, rows=tuple(rows), table=table, notes=tuple(filter(None, notes)))
+    return replace(bare, rows=tuple(rows), table=table, notes=tuple(notes))
 
 
 def cells_of(column: Mapping[str, Any], place: int) -> list[int]:
@@ -138,46 +146,60 @@ def _rows_of_column(
     records: Sequence[Mapping[str, Any]],
     groups: list[list[Count]],
     rule: Rule,
-    sizes: Sequence[Count] | None,
+    sizes: Sequence[Count],
 ) -> Iterator[Row]:
-    """Yield a column's rows; `groups` has its cells, and the last of its `records` may be of all groups.
-
-    From rules 9 on, there are the groups' `sizes`.
-    """
-    are_shown = [
-        cells[0] is not None and _hides_its_counts(bins, rule)
-        for cells, bins in zip(groups, column["counts"], strict=False)
+    """Yield a column's rows; `groups` has its cells, and the last of its `records` may be of all groups."""
+    is_numeric = "mean" in column
+    have_figures = [
+        is_numeric and cells[0] is not None and _hides_its_counts(column, place, rule)
+        for place, cells in enumerate(groups)
     ]
-    are_shown.append(all(are_shown))
+    have_figures.append(all(have_figures))
+    bases = [*map(_base_of_percentages, sizes, groups)]
+    bases.append(sum(bases))
     groups = [*groups, [*map(_margin, zip(*groups, strict=True))]]
     width = len(records) // (len(groups[0]) - 1)
     for at, row in enumerate(records):
         cell, place = divmod(at, width)
         *counts, missing = groups[place]
-        count, whole = counts[cell], _margin(counts)
-        if sizes is not None:
-            whole = max(count or 0, ([*sizes, _margin(sizes)][place] or 0) - (missing or 0))
-        percent = 100 * count / whole if count is not None and whole and "mean" not in column else None
-        if sizes is not None and None in counts and round(percent or 0, 1) == 100:
-            percent = None
-        figures = (
-            _rounded(row, keeps_digits=sizes is not None)
-            if "mean" in column and are_shown[place]
-            else [None] * len(_FIGURES)
-        )
+        count, percent = counts[cell], None
+        is_all_but_redacted = None in counts and count == bases[place]
+        if count is not None and bases[place] and not (is_numeric or is_all_but_redacted):
+            percent = 100 * count / bases[place]
+        figures = _round_figures(row) if have_figures[place] else [None] * len(_FIGURES)
         yield row["column"], row["level"], row["group"], count, missing, percent, *figures
 
 
-def _hides_its_counts(bins: Sequence[int], rule: Rule) -> bool:
-    filled = sorted(filter(None, bins))
-    if len(filled) <= _DETERMINED and any(rule.count(rows) is None for rows in filled):
+def _base_of_percentages(size: Count, cells: Sequence[Count]) -> int:
+    *counts, missing = cells
+    shown = _margin(counts) or 0
+    return max(shown, (size or 0) - (missing or 0)) if None in counts else shown
+
+
+def _hides_its_counts(column: Mapping[str, Any], place: int, rule: Rule) -> bool:
+    """Return whether a group's mean, SD and quartiles give no small count of a value away."""
+    filled = sorted(filter(None, column.get("fine_counts", column["counts"])[place]))
+    if "fine_counts" not in column and column.get("is_exact") and sum(filled) >= 4 * max(1, rule.min_cell):
+        # A generous range puts all rows into a few bins; but then a quarter lies beyond each outer quartile.
+        lower, median, upper = map(float, column["quartiles"][place])
+        if lower < median < upper:
+            return True
+    if len(filled) <= FEW_VALUES and any(rule.count(rows) is None for rows in filled):
         return False
     return rule.count(sum(filled[:-1])) is not None
 
 
-def _rounded(row: Mapping[str, Any], *, keeps_digits: bool) -> list[float | None]:
-    if not row["sd"]:
+def _round_figures(row: Mapping[str, Any]) -> list[float | None]:
+    if not (sd := row["sd"]):
         return [row[name] for name in _FIGURES]
-    own = (abs(row[name]) if keeps_digits and name not in ("mean", "sd") else 0 for name in _FIGURES)
-    scales = (min(row["sd"], value or row["sd"]) for value in own)
-    return [round(row[name], 2 - floor(log10(scale))) for name, scale in zip(_FIGURES, scales, strict=True)]
+    quartiles = (row[name] for name in _FIGURES[2:])
+    return [
+        to_third_digit(row["mean"], sd),
+        to_third_digit(sd, sd),
+        *(to_third_digit(quartile, min(sd, abs(quartile) or sd)) for quartile in quartiles),
+    ]
+
+
+def to_third_digit(value: float, scale: float) -> float:
+    """Return a value that is rounded to the third significant digit of a `scale`, unless that is 0."""
+    return round(value, 2 - floor(log10(abs(scale)))) if scale else value

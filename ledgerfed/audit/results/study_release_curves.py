@@ -1,11 +1,12 @@
-"""Computes survival curves and cumulative incidence again from rounded counts, for `study_release`.
+"""Releases survival curves and cumulative incidence, for `study_release`.
 
 Rules:
-- a group's size and its cumulative counts go to the middle of steps that are wider than `min_cell`, and 0
-  stays 0;
-- a curve ends where fewer than two steps seem to be at risk, and has two decimals. A note says how far the
-  rounding can move it. Before rules 9 it ends below `min_cell`, and has all digits;
-- a curve with weights or a competing event has the estimate at the event that its rounded count names.
+- counts, numbers at risk, estimates and intervals all follow from the same rounded cumulative counts
+  (`study_rounded_estimates`). A note says how far the rounding can move a curve;
+- an estimate has the decimals that its group's size supports, and at least two significant digits;
+- a curve's last bin does not say how many were censored, which would give the few who are left;
+- medians and log-rank tests are of the exact counts, with few digits. There is none that would give a
+  redacted count back.
 
 Internal: it may change in any release.
 """
@@ -13,156 +14,204 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from decimal import ROUND_CEILING, Context
 from itertools import accumulate, groupby
-from math import ceil, exp
-from typing import Any
-
-import numpy as np
+from typing import Any, Final
 
 from ledgerfed.audit.results.study import Shown
-from ledgerfed.audit.results.study_curves import estimate_of, on_adjusted
-from ledgerfed.audit.results.study_incidence import estimate_name, free_of_event
+from ledgerfed.audit.results.study_curves import LogRank, estimate_of, on_adjusted
+from ledgerfed.audit.results.study_incidence import estimate_name
 from ledgerfed.audit.results.study_parts import Part
 from ledgerfed.audit.results.study_release_counts import Count, Rule
+from ledgerfed.audit.results.study_risk_sets import risk_sets_of
+from ledgerfed.audit.results.study_rounded_estimates import RoundedEstimate, estimate_bins
 from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.study_words import Row
+from ledgerfed.display.numbers import decimals_for_size, share_decimals
 from ledgerfed.protocol.analysis_plan import Curves
 
 _Records = Sequence[Mapping[str, Any]]
+_NO_ESTIMATE: Final = (None, None, None)
+_FEW_TIMES: Final = 3
+"""With events at no more times than this, a log-rank test is that of a small cross table."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Curve:
+    """A group's released curve.
+
+    Attributes:
+        place: the group's position in the certified table.
+        size: its rounded number of rows.
+        events: its rounded number of events.
+        rows: its life table.
+        estimates: those of its first rows; none if nothing is rounded.
+    """
+
+    place: int
+    size: int
+    events: int
+    rows: Sequence[Row]
+    estimates: Sequence[RoundedEstimate] = ()
 
 
 def released_curves(bare: Shown, exact: Shown, rule: Rule) -> Shown:
     """Return the curves of the groups that are large enough, computed from rounded counts."""
-    curves, sizes, events, small, moves = [], [], [], [], []
     analysis = exact.analysis
     assert isinstance(analysis, Curves)
-    is_rounded = rule.step > 1 and exact.plan is not None and exact.plan.rules is not None
-    least = 2 * rule.step if is_rounded else rule.min_cell
-    for place, (group, records) in enumerate(groupby(exact.records(), lambda row: row["group"])):
-        own = [*records]
-        by_events = exact.table["by_events"][place] if analysis.is_adjusted else None
-        if (
-            found_rows := [*_curve(analysis, own, rule, least, by_events)]
-            if rule.count(own[0]["at_risk"])
-            else []
-        ):
-            rows = [_with_two_decimals(row) if is_rounded else row for row, _ in found_rows]
-            moves.append(
-                f"{ceil(100 * max(move for _, move in found_rows) + 0.5) / 100:.2f}"
-                + f" for {group}" * bool(analysis.by)
-            )
-            curves.append((exact.table["edges"][place][: len(rows) + 1], rows))
-            sizes.append(rule.midpoint(own[0]["at_risk"]))
-            events.append(rule.midpoint(sum(row["events"] for row in own)))
-        else:
-            small.append(group)
+    groups = {group: [*records] for group, records in groupby(exact.records(), lambda row: row["group"])}
+    curves = {
+        group: curve
+        for place, (group, records) in enumerate(groups.items())
+        if (curve := _release_curve(analysis, exact, place, records, rule)).rows
+    }
     table = {
-        "rows": sum(sizes),
-        "events": _unless_small(sum(events), rule) or None,
+        "rows": sum(curve.size for curve in curves.values()),
+        "events": _unless_small(sum(curve.events for curve in curves.values()), rule) or None,
         "common": exact.table["common"],
-        "edges": [edges for edges, _ in curves],
-        "at_risk": [[row[2] for row in rows] for _, rows in curves],
+        "edges": [exact.table["edges"][curve.place][: len(curve.rows) + 1] for curve in curves.values()],
+        "at_risk": [[row[2] for row in curve.rows] for curve in curves.values()],
         "beyond": [None] * len(curves),
     }
-    rounded = (
-        f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
-        f"of {rule.step}, and {estimate_name(analysis)} follows from these. Counts below {rule.min_cell} are "
-        f"redacted, and a curve ends where fewer{f' than {least}' * is_rounded} are at risk. "
-        "Log-rank tests and medians are of the exact counts"
+    notes = [*_on_rounding(analysis, curves, rule)]
+    if analysis.is_adjusted:
+        notes += on_adjusted(analysis, exact.table, rule.count)
+    logrank = stratified = None
+    if len(curves) < len(groups):
+        notes.append("a group has too few rows for a curve, and so for a log-rank test")
+    elif not _test_shows_redacted_count([*groups.values()], rule):
+        logrank, stratified = _round_test(exact.logrank, rule), _round_test(exact.stratified_logrank, rule)
+    elif len(groups) > 1 and not analysis.is_adjusted:
+        notes.append("the log-rank test is redacted, because it would give a redacted count back")
+    return replace(
+        bare,
+        rows=tuple(row for curve in curves.values() for row in curve.rows),
+        table=table,
+        notes=tuple(notes),
+        parts=tuple(_release_parts(curves, exact, rule)),
+        logrank=logrank,
+        stratified_logrank=stratified,
     )
-    notes = [rounded] * (rule.step > 1)
-    notes += [f"that rounding can move a curve by up to about {', '.join(moves)}"] * is_rounded
-    notes += on_adjusted(analysis, exact.table, rule.count) if analysis.is_adjusted else ()
-    notes += ["a group has too few rows for a curve, and so for a log-rank test"] * bool(small)
-    rows = [row for _, own_rows in curves for row in own_rows]
-    found = replace(bare, rows=tuple(rows), table=table, notes=tuple(notes))
-    found = replace(found, parts=tuple(_parts_of_curves(found, exact, rule)))
-    return (
-        found if small else replace(found, logrank=exact.logrank, stratified_logrank=exact.stratified_logrank)
-    )
 
 
-def _parts_of_curves(found: Shown, exact: Shown, rule: Rule) -> Iterator[Part]:
-    """Yield the estimates at times from the released curves, and the medians of groups with enough events."""
-    at_times, medians = exact.part(AT_TIMES), exact.part(MEDIANS)
-    if at_times is None:
-        return
-    curves = {group: [*own] for group, own in groupby(found.rows, lambda row: row[0])}
-    rows: list[Row] = []
-    for row in (row for row in at_times.records() if row["group"] in curves):
-        estimates = [own[5:8] for own in curves[row["group"]] if own[1] == row["time"]] or [(None,) * 3]
-        at_risk = _unless_small(rule.midpoint(row["at_risk"]), rule) or None
-        rows.append((row["group"], row["time"], at_risk, *estimates[0]))
-    yield at_times if rule.step == 1 else replace(at_times, rows=tuple(rows))
-    if medians is None:
-        return
-    rows = []
-    for row in (row for row in medians.records() if row["group"] in curves):
-        events = _unless_small(rule.midpoint(row["events"]), rule)
-        times = (row[key] and events and float(f"{row[key]:.3g}") for key in ("median", "lower", "upper"))
-        rows.append((row["group"], rule.midpoint(row["rows"]), events, *times))
-    yield medians if rule.step == 1 else replace(medians, rows=tuple(rows))
+def _release_curve(analysis: Curves, exact: Shown, place: int, records: _Records, rule: Rule) -> _Curve:
+    size, events = records[0]["at_risk"], sum(row["events"] for row in records)
+    if rule.step == 1:
+        return _Curve(place, size, events, [tuple(row.values()) for row in records if row["at_risk"]])
+    weighted = exact.table["by_events"][place] if analysis.is_weighted else None
+    estimates = estimate_bins(size, [*risk_sets_of(exact.table, place)], rule, weighted)
+    rows = [*_life_table(analysis, records, estimates, rule)]
+    return _Curve(place, rule.midpoint(size), rule.midpoint(events), rows, estimates)
 
 
-def _curve(
-    analysis: Curves, records: _Records, rule: Rule, least: int, by_events: Sequence[Sequence[float]] | None
-) -> Iterator[tuple[Row, float]]:
-    """Yield each row, and how far the rounding can move its estimate, to first order."""
-    size, survival, greenwood, name = rule.midpoint(records[0]["at_risk"]), 1.0, 0.0, estimate_name(analysis)
-    died, left, competing = (
-        [*map(rule.midpoint, accumulate((row.get(key, 0) for row in records), initial=0))]
-        for key in ("events", "censored", "competing")
-    )
-    half, doubt, spared = rule.step / 2, 0.0, size
+def _life_table(
+    analysis: Curves, records: _Records, estimates: Sequence[RoundedEstimate], rule: Rule
+) -> Iterator[Row]:
+    size = at_risk = rule.midpoint(records[0]["at_risk"])
+    so_far = [
+        [*map(rule.midpoint, accumulate((row.get(fate, 0) for row in records), initial=0))]
+        for fate in ("events", "censored", "competing")
+    ]
     for at, row in enumerate(records):
-        if (at_risk := size - died[at] - left[at] - competing[at]) < max(1, least):
+        if at_risk < rule.fewest_at_risk:
             return
-        events, censored = min(at_risk, died[at + 1] - died[at]), left[at + 1] - left[at]
-        survival *= 1 - events / at_risk
-        greenwood += events / (at_risk * (at_risk - events)) if survival else 0.0
-        doubt += half * (1 / at_risk - 1 / max(1, spared)) * (died[at] > 0)  # an event may be an earlier one
-        spared = at_risk - events
-        doubt += (2 * half + censored) * events / (at_risk * max(1, spared))
-        move = (
-            survival * (exp(doubt + half / max(1, spared)) - 1) * (died[at + 1] > 0)
-            if survival
-            else half / at_risk
+        leaving = [min(at_risk, counts[at + 1] - counts[at]) for counts in so_far]
+        events, censored, competing = (_unless_small(count, rule) for count in leaving)
+        if at_risk - sum(leaving) < rule.fewest_at_risk:
+            censored = None
+        shares: Row = _NO_ESTIMATE
+        if at < len(estimates) and row[estimate_name(analysis)] is not None:
+            shares = _round_shares(
+                estimate_of(analysis, estimates[at].survival, estimates[at].greenwood), size
+            )
+        cells = row["group"], row["time"], at_risk, events, censored, *shares
+        yield (*cells, competing) if analysis.competing else cells
+        at_risk -= sum(leaving)
+
+
+def _round_shares(shares: Sequence[Any], size: int) -> Row:
+    least = decimals_for_size(size)
+    # The first rounding keeps a float's last bits, which the exact times set, from deciding a tie.
+    return tuple(
+        None if share is None else round(round(share, 12), share_decimals(share, least)) for share in shares
+    )
+
+
+def _release_parts(curves: Mapping[str, _Curve], exact: Shown, rule: Rule) -> Iterator[Part]:
+    for name, release_row in ((AT_TIMES, _estimate_at_time), (MEDIANS, _median)):
+        if (part := exact.part(name)) is None:
+            continue
+        if rule.step > 1:
+            records = (row for row in part.records() if row["group"] in curves)
+            part = replace(part, rows=tuple(release_row(row, curves[row["group"]], rule) for row in records))
+        yield part
+
+
+def _estimate_at_time(asked: Mapping[str, Any], curve: _Curve, rule: Rule) -> Row:
+    del rule
+    group, time = asked["group"], asked["time"]
+    if time == 0:
+        return group, time, curve.size, *(curve.rows[0][5:8] if curve.rows[0][3] == 0 else _NO_ESTIMATE)
+    for row, estimate in zip(curve.rows, curve.estimates, strict=False):
+        if row[1] == time:
+            return group, time, estimate.at_risk, *row[5:8]
+    return group, time, None, *_NO_ESTIMATE
+
+
+def _median(row: Mapping[str, Any], curve: _Curve, rule: Rule) -> Row:
+    if rule.hides(row["events"]):
+        return row["group"], curve.size, None, *_NO_ESTIMATE
+    times = (None if row[key] is None else float(f"{row[key]:.3g}") for key in ("median", "lower", "upper"))
+    return row["group"], curve.size, curve.events, *times
+
+
+def _test_shows_redacted_count(groups: Sequence[_Records], rule: Rule) -> bool:
+    """Return whether a group's events are redacted, or with few times of events any count of their table."""
+    times = {row["time"] for records in groups for row in records if row["events"]}
+    for records in groups:
+        events = [*accumulate(row["events"] for row in records)]
+        survivors = records[0]["at_risk"] - events[-1]
+        counts = [*events, survivors] if len(times) <= _FEW_TIMES else events[-1:]
+        if any(map(rule.hides, counts)):
+            return True
+    return False
+
+
+def _round_test(test: LogRank | None, rule: Rule) -> LogRank | None:
+    if test is None or rule.step == 1:
+        return test
+    return LogRank(round(test.statistic, 2), test.df, float(f"{test.pvalue:.3g}"))
+
+
+def _on_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -> Iterator[str]:
+    if rule.step == 1:
+        return
+    redacted = f"Counts of 1 to {rule.step} are redacted, and a" if rule.hides(1) else "A"
+    of_tests = "" if analysis.is_adjusted else ". Log-rank tests and medians are of the exact counts"
+    yield (
+        f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
+        f"of {rule.step}, and {estimate_name(analysis)} follows from these. {redacted} curve ends where "
+        f"fewer than {rule.fewest_at_risk} are at risk{of_tests}"
+    )
+    anywhere, early = (
+        ", ".join(
+            _largest_move(curve, share) + (f" for {group}" if analysis.by else "")
+            for group, curve in curves.items()
         )
-        estimate = estimate_of(analysis, survival, greenwood)
-        if by_events is not None:
-            (own, variance), *ends = (_after(by_events, max(0, died[at + 1] + by)) for by in (0, -half, half))
-            estimate = estimate_of(analysis, *free_of_event(own, variance))
-            move = max(abs(end - own) for end, _ in ends) * (died[at + 1] > 0)
-        if rule.step == 1 or row[name] is None:
-            estimate = row[name], row["lower"], row["upper"]
-        counts = [
-            _unless_small(count, rule) for count in (events, censored, competing[at + 1] - competing[at])
-        ]
-        yield (
-            (
-                row["group"],
-                row["time"],
-                at_risk,
-                *counts[:2],
-                *estimate,
-                *counts[2:] * bool(analysis.competing),
-            ),
-            move,
-        )
+        for share in (0, 0.5)
+    )
+    of_early = "" if early == anywhere else f"; while half of a group is at risk, by {early}"
+    yield f"that rounding can move a curve by up to about {anywhere}{of_early}"
+    if analysis.is_weighted and rule.hides(1):
+        yield "a weighted estimate is redacted while its group's events are"
 
 
-def _after(by_events: Sequence[Sequence[float]], events: float) -> tuple[float, float]:
-    """Return the incidence and its variance after so many events; beyond the last, it goes on as before."""
-    counts, incidences, variances = np.array([[0.0, 0.0, 0.0], *by_events]).T
-    last = min(counts[-1], 3)
-    slope = (incidences[-1] - np.interp(counts[-1] - last, counts, incidences)) / max(1, last)
-    incidence = np.interp(events, counts, incidences) + slope * max(0, events - counts[-1])
-    return min(1.0, float(incidence)), float(np.interp(events, counts, variances))
-
-
-def _with_two_decimals(row: Row) -> Row:
-    return *row[:5], *(None if share is None else round(float(share), 2) for share in row[5:8]), *row[8:]
+def _largest_move(curve: _Curve, share_at_risk: float) -> str:
+    """Return the most, with that of the last decimal, while this share of the group is at risk."""
+    moves = [estimate.move for estimate in curve.estimates if estimate.at_risk >= share_at_risk * curve.size]
+    largest = min(1.0, max(moves, default=0) + 0.5 / 10 ** decimals_for_size(curve.size))
+    return f"{Context(prec=1, rounding=ROUND_CEILING).create_decimal(f'{largest:.6g}'):f}"
 
 
 def _unless_small(rounded: int, rule: Rule) -> Count:

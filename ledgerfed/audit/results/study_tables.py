@@ -88,9 +88,15 @@ def _figures(shown: Shown) -> tuple[Figure, ...]:
     analysis = shown.analysis
     if isinstance(analysis, Curves):
         return (_survival(shown, analysis),)
-    if not isinstance(analysis, Regression) or not analysis.slopes:
+    if not isinstance(analysis, Regression):
         return ()
-    return _forest(shown, analysis), *spline_charts(shown)
+    forest = [_forest(shown, analysis)] if forest_terms(analysis) else []
+    return *forest, *spline_charts(shown)
+
+
+def forest_terms(fit: Regression) -> list[int]:
+    """Return the positions of the terms that a forest plot has: all but the intercept and the splines."""
+    return sorted({*range(fit.has_intercept, len(fit.terms))} - fit.spline_terms)
 
 
 def spline_charts(shown: Shown) -> Iterator[LineChart]:
@@ -155,10 +161,11 @@ def _twice(values: Sequence[float]) -> list[float]:
 
 
 def _forest(shown: Shown, fit: Regression) -> ForestPlot:
-    """Return the terms but the intercept with their intervals: ratios, or a linear model's coefficients."""
+    """Return the `forest_terms` with their intervals: ratios, or a linear model's coefficients."""
     ratio = ratio_name(fit)
     names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
-    rows = [row for row in shown.records()[fit.has_intercept :] if row["coef"] is not None]
+    records = shown.records()
+    rows = [records[at] for at in forest_terms(fit) if records[at]["coef"] is not None]
     return ForestPlot(
         title=f"Forest plot of {shown.name}",
         x_title=ratio or "coefficient",

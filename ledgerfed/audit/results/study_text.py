@@ -22,12 +22,14 @@ from ledgerfed.audit.results.study_splines import SPLINE_CURVES
 from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.value import NO_FIGURE, Grid
 from ledgerfed.consensus.totals.statistics.newton import REFERENCE
-from ledgerfed.display.numbers import readable
-from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
+from ledgerfed.display.numbers import decimals_for_size, readable, share_decimals, tell_apart
+from ledgerfed.protocol.analysis_plan import ROUND_TO, Curves, Describe, Regression
 
 NOT_FOR_PUBLICATION: Final = "Exact figures, for the study's members and auditors: not for publication."
 RELEASED: Final = "Released: small counts are redacted and the others rounded, as the plan says."
 _WITHOUT_ESTIMATE: Final = {REFERENCE: "reference"}
+_INTERVAL: Final = "{} ({} to {})"
+_PIECE: Final = "part of a spline"
 _TIMES: Final = 5
 """Into how many parts the times of the numbers at risk divide a curve."""
 
@@ -36,7 +38,19 @@ Record = Mapping[str, Any]
 
 def marking_of(shown: Shown) -> str:
     """Return for whom a result is meant; empty for a plug-in's totals, which have no release."""
-    return "" if shown.plan is None else RELEASED if shown.is_released else NOT_FOR_PUBLICATION
+    if shown.plan is None:
+        return ""
+    if not shown.is_released:
+        return NOT_FOR_PUBLICATION
+    if shown.plan.min_cell > 1:
+        return RELEASED
+    counts = "rounded" if _is_rounded(shown) else "exact"
+    return f"Released without redaction, as the plan says: all counts are shown, and are {counts}."
+
+
+def _is_rounded(shown: Shown) -> bool:
+    plan = shown.plan
+    return shown.is_released and plan is not None and max(plan.min_cell, plan.round_to or ROUND_TO) > 1
 
 
 def count_text(count: int | None) -> str:
@@ -91,9 +105,13 @@ def basis_of(shown: Shown) -> str:
 
 def grid_of_part(shown: Shown, part: Part) -> Grid:
     """Return the readable form of one of an analysis's further tables."""
-    ratio = ratio_name(shown.analysis) if isinstance(shown.analysis, Regression) else None
+    ratio, pieces = None, set()
+    if isinstance(fit := shown.analysis, Regression):
+        ratio, pieces = ratio_name(fit), {fit.terms[at].name for at in fit.spline_terms}
 
     def effect(row: Record) -> str:
+        if ratio and row.get("term") in pieces:
+            return _PIECE
         value, low, high = (
             exp(min(row[name], 700)) if ratio and row[name] is not None else row[name]
             for name in ("coef", "lower", "upper")
@@ -119,11 +137,13 @@ def grid_of_part(shown: Shown, part: Part) -> Grid:
 
 
 def _share_with_interval(shown: Shown, name: str, row: Record) -> str:
-    plan = shown.plan
-    is_rounded = (
-        shown.is_released and plan is not None and plan.rules and max(plan.min_cell, plan.round_to or 1) > 1
-    )
-    return _with_interval(row[name], row["lower"], row["upper"], ".2f" if is_rounded else ".3f")
+    least = 3
+    if _is_rounded(shown):
+        size: Any = next(at_risk for group, _, at_risk, *_ in shown.rows if group == row["group"])
+        least = decimals_for_size(size)
+    shares = [row[key] for key in (name, "lower", "upper") if row[key] is not None]
+    texts = [f"{share:.{share_decimals(share, least)}f}" for share in shares] or [NO_FIGURE]
+    return _INTERVAL.format(*texts) if texts[2:] else texts[0]
 
 
 def label_of(shown: Shown, column: str) -> str:
@@ -222,13 +242,20 @@ def _described(column: str, groups: Sequence[Record]) -> Iterator[tuple[str, ...
     if (level := groups[0]["level"]) is not None:
         yield (f"{column} = {level}, n (%)", *map(_share, groups))
         return
-    yield (f"{column}, mean (SD)", *(f"{_number(row['mean'])} ({_number(row['sd'])})" for row in groups))
+    yield (f"{column}, mean (SD)", *map(_mean_with_sd, groups))
     medians = (_with_interval(row["median"], row["q25"], row["q75"]) for row in groups)
     yield (f"{column}, median (quartiles)", *medians)
 
 
+def _mean_with_sd(row: Record) -> str:
+    mean, sd = row["mean"], row["sd"]
+    return f"{tell_apart(mean, mean, mean + sd)[0] if sd else _number(mean)} ({_number(sd)})"
+
+
 def _share(row: Record) -> str:
-    return count_text(row["count"]) + ("" if row["percent"] is None else f" ({row['percent']:.1f})")
+    if (percent := row["percent"]) is None:
+        return count_text(row["count"])
+    return f"{count_text(row['count'])} ({percent:.{share_decimals(percent / 100, 3) - 2}f})"
 
 
 def _life_table(shown: Shown, curves: Curves) -> Grid:
@@ -259,27 +286,24 @@ def _coefficients(shown: Shown, fit: Regression) -> Grid:
     ratio, why = ratio_name(fit), reasons(shown.table)
     labels = labels_of(shown) if shown.is_released and shown.sites is not None else {}
     interval = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
-    rows = (
-        (
-            labels.get(row["term"], row["term"]),
-            _WITHOUT_ESTIMATE.get(why[at], "not estimable")
-            if at in why
-            else _with_interval(*(row[name] for name in interval)),
-            p_value(row["p"]),
-            *([_number(row["coef"])] if ratio else []),
-            _number(row["se"]),
-            _number(row["z"], "z.2f"),
-        )
-        for at, row in enumerate(shown.records())
-    )
+    pieces, rows = fit.spline_terms, []
+    for at, row in enumerate(shown.records()):
+        effect, p, z = _with_interval(*(row[name] for name in interval)), row["p"], row["z"]
+        if at in why:
+            effect = _WITHOUT_ESTIMATE.get(why[at], "not estimable")
+        elif at in pieces and row["coef"] is not None:
+            effect, p, z = _PIECE if ratio else effect, None, None
+        coefficient = [_number(row["coef"])] if ratio else []
+        label = labels.get(row["term"], row["term"])
+        rows.append((label, effect, p_value(p), *coefficient, _number(row["se"]), _number(z, "z.2f")))
     first = ("term", f"{ratio or 'coefficient'} (95 % CI)", "p")
     return Grid((*first, *(["coefficient"] if ratio else []), "SE", "z"), tuple(rows))
 
 
-def _with_interval(value: float | None, low: float | None, high: float | None, form: str = "") -> str:
+def _with_interval(value: float | None, low: float | None, high: float | None) -> str:
     if value is None or low is None or high is None:
-        return _number(value, form)
-    return f"{_number(value, form)} ({_number(low, form)} to {_number(high, form)})"
+        return _number(value)
+    return _INTERVAL.format(*tell_apart(value, low, high))
 
 
 def _number(value: float | None, form: str = "") -> str:

@@ -130,6 +130,7 @@ def _replies(asks: Sequence[Ask], answered: Answered, sizes: tuple[int, ...]) ->
         Reply(
             values=tuple(islice(values, len(ask.quantities))),
             declared=tuple(tuple(islice(votes, votes_in(ask.quantities))) for votes in declared),
+            largest=max(sizes),
         )
         for ask in asks
     ]

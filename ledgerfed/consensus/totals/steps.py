@@ -20,10 +20,12 @@ class Reply:
     """The decoded totals of one ask: `values` has a tuple for each quantity (`quantities.decode`).
 
     `declared` has, by registry index, each member's votes on the ask's pulls; none if its size is 0.
+    The `largest` size of a member fixes how finely reals were rounded (`quantities.scale_of`).
     """
 
     values: tuple[tuple[int, ...], ...]
     declared: tuple[tuple[int, ...], ...] = ()
+    largest: int = 1
 
 
 Steps = Generator[Ask, Reply, dict[str, Any]]

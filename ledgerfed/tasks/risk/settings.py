@@ -112,7 +112,7 @@ class RiskDecisions(Settings):
         Its `events` only decide how many batches a one-pass fit has.
         """
         wanted = self.privacy
-        if wanted is None and self.rules == RULES_9.version:
+        if wanted is None and (self.rules or 0) >= RULES_9.version:
             return replace(self, stated_cases=1 << round(log2(max(1, cases))))
         if wanted is None or wanted.epsilon is not None:
             return self

@@ -16,6 +16,7 @@ import numpy as np
 from ledgerfed.consensus.totals.quantities import UNIT_BITS
 from ledgerfed.consensus.totals.statistics.fits import PROPENSITY
 from ledgerfed.consensus.totals.statistics.life_tables import blocks_with_events, cells_from_numbers
+from ledgerfed.consensus.totals.statistics.narrowing import narrowable_terms
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import AnalysisPlan, Curves, Describe, Regression
@@ -109,25 +110,33 @@ class SiteAnswers:
         return self._cases[index]
 
     def _model(self, ask: Ask, fit: Curves | Regression, numbers: Iterator[int]) -> SiteModel:
-        """Return the model of an ask, and take the propensity and the life table from its numbers."""
+        """Return the model of an ask, and take propensity, life table and halvings from its numbers."""
         if isinstance(fit, Curves):
             if fit.propensity is None:
                 raise InvalidValueError(
                     f"the analysis {fit.name!r} has no step {ask.step!r}; upgrade ledgerfed"
                 )
-            return SiteModel(fit.propensity, self.curve_rows(fit).treatment)
+            return SiteModel(
+                fit.propensity, self.curve_rows(fit).treatment, halvings=_halvings(fit.propensity, numbers)
+            )
         cases = self.cases(ask.analysis, fit)
         if ask.step.startswith(PROPENSITY) and fit.propensity is not None and cases.treatment is not None:
-            return SiteModel(fit.propensity, cases.treatment)
+            return SiteModel(fit.propensity, cases.treatment, halvings=_halvings(fit.propensity, numbers))
         theta = [*islice(numbers, 0 if fit.propensity is None else len(fit.propensity.terms))]
         cells = cells_from_numbers(numbers, self._plan.baselines(fit)) if fit.methods.needs_life_table else []
         blocks = blocks_with_events(cells)
         hazard = [*islice(numbers, 2 * blocks * (fit.methods.baseline == COMMON and fit.is_weighted))]
-        if self._models.get(ask.analysis, (None,))[0] != (theta, cells, hazard):
+        halvings = _halvings(fit, numbers)
+        if self._models.get(ask.analysis, (None,))[0] != (theta, cells, hazard, halvings):
             weighted = cases.weighted(_reals(iter(theta)), fit.methods.estimand) if theta else cases
-            model = SiteModel(fit, weighted, PooledTimes(cells, hazard) if cells else None)
-            self._models[ask.analysis] = (theta, cells, hazard), model
+            model = SiteModel(fit, weighted, PooledTimes(cells, hazard) if cells else None, halvings)
+            self._models[ask.analysis] = (theta, cells, hazard, halvings), model
         return self._models[ask.analysis][1]
+
+
+def _halvings(fit: Regression, numbers: Iterator[int]) -> list[int]:
+    """Return the halvings of the ranges; an ask before they are known has no numbers left."""
+    return [*islice(numbers, len(narrowable_terms(fit)))]
 
 
 def _reals(numbers: Iterator[int]) -> Floats:

@@ -118,7 +118,9 @@ def plain_cases(
     """Return the rows that `complete_rows` has kept as the cases of a formula, without any method."""
     codebook, narrower = plan.codebook, narrowed(plan.codebook, subset, plan.rules)
     described = plan.describe if plan.has_flags else None
-    model = model_of(fit.formula, fit.family, fit.event, codebook=narrower, described=described)
+    model = model_of(
+        fit.formula, fit.family, fit.event, codebook=narrower, described=described, rules=plan.rules
+    )
     design = design_of(model, in_levels_of(kept, codebook, narrower), narrower)
     is_own = fit.family != COX and not fit.has_intercept
     patient = np.unique(kept.values[PATIENT], return_inverse=True)[1] if PATIENT in kept.values else None

@@ -36,7 +36,7 @@ from ledgerfed.tasks.statistics.formula import CATEGORY, parse, parse_factor
 from ledgerfed.tasks.statistics.levels import no_and_yes
 from ledgerfed.tasks.statistics.planned_fits import WEIGHTS
 from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.variables import items_of, millionths, texts_of
+from ledgerfed.tasks.statistics.variables import millionths, texts_of, times_of
 
 _FINEST: Final = -6
 """The exponent of the finest step of a range: a plan has it in millionths."""
@@ -177,7 +177,7 @@ def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
 
 def reaching(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
     """Return a time's entry with a range that holds all `times`; InvalidValueError: they are no numbers."""
-    ends = (millionths(end, "times") / MILLION for end in items_of(times, "times", "[30, 90, 365]"))
+    ends = (millionths(end, "times") / MILLION for end in times_of(times))
     low, high = entry["range"]
     return {"range": [low, max(high, float(max(ends)))]}
 

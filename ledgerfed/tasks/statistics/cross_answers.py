@@ -8,12 +8,14 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ledgerfed.consensus.totals.statistics.cross_counts import numeric_columns
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.protocol.totals import Quantity
 from ledgerfed.tasks.statistics.counts import Sums, triangle
 from ledgerfed.tasks.statistics.likelihoods import products
@@ -33,19 +35,54 @@ def value_sums(model: SiteModel) -> Sums:
 
 def cross_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> Sums:
     """Return the rows and events in each pair of terms; `numbers` are each column's cut, and the terms."""
-    counted, factors = model.cases.one_of_each_patient(), model.cases.design.factors
-    columns = [column[counted] for column in _columns(model)]
+    binary, is_event = _binary_terms(model, numbers, model.cases.one_of_each_patient())
+    rows, events = (triangle(products([binary], one)) for one in (binary[:, 0], is_event.astype(np.float64)))
+    return [[*rows, *events][: asked[0].size]]
+
+
+def patient_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> Sums:
+    """Return the patients in each pair of terms: all, those with an event, and those with another row.
+
+    Each of the three has at most one row of a patient, so that no cell has fewer patients than its count.
+    """
+    every_row = np.arange(len(model.cases))
+    binary, is_event = _binary_terms(model, numbers, every_row)
+    patients = every_row if model.cases.patient is None else model.cases.patient
+    patterns, pattern_of_row = np.unique(binary, axis=0, return_inverse=True)
+
+    def count_pairs(chosen: Booleans) -> list[float]:
+        counts = _assign_patients(patients[chosen], pattern_of_row.ravel()[chosen], len(patterns))
+        return triangle((patterns.T * counts) @ patterns)
+
+    sums = count_pairs(every_row >= 0) + count_pairs(is_event), count_pairs(~is_event)
+    return [counts[: quantity.size] for counts, quantity in zip(sums, asked, strict=False)]
+
+
+def _assign_patients(patients: NDArray[np.intp], patterns: NDArray[np.intp], size: int) -> list[int]:
+    """Return how many patients count for each of so many patterns; each takes the emptiest of its own."""
+    choices = defaultdict[int, set[int]](set)
+    for patient, pattern in zip(patients.tolist(), patterns.tolist(), strict=True):
+        choices[patient].add(pattern)
+    counts = [0] * size
+    for own in sorted(map(sorted, choices.values()), key=lambda own: (len(own), own)):
+        first = len(patients) % len(own)  # or all small sites would fill the same few patterns
+        counts[min(own[first:] + own[:first], key=counts.__getitem__)] += 1
+    return counts
+
+
+def _binary_terms(model: SiteModel, numbers: Floats, rows: NDArray[np.intp]) -> tuple[Floats, Booleans]:
+    """Return for these rows a 1 and each asked term as 0 or 1, and whether they have the event."""
+    columns, factors = [column[rows] for column in _columns(model)], model.cases.design.factors
     cuts, terms = np.split(numbers, [len(columns)])
     *above, is_event = (column > cut for column, cut in zip(columns, cuts, strict=True))
     binary = np.ones((len(is_event), len(terms) + 1), order="F")
     for place, term in enumerate(terms, 1):
         binary[:, place] = np.all([above[factor] for factor in factors[int(term)]], axis=0)
-    rows, events = (triangle(products([binary], one)) for one in (binary[:, 0], is_event * 1.0))
-    return [[*rows, *events][: asked[0].size]]
+    return binary, is_event
 
 
 def _columns(model: SiteModel) -> list[Floats]:
-    return [*model.slopes.T, model.cases.design.response]
+    return [*model.written_slopes.T, model.cases.design.response]
 
 
 def _off_two_values(column: Floats) -> int:

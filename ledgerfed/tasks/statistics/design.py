@@ -17,10 +17,12 @@ from ledgerfed.audit.results.study_splines import piece_of
 from ledgerfed.data.series.arrays import Booleans, Floats
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, POISSON, Describe, Term
+from ledgerfed.protocol.versions import plan_rules
 from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, parse
 from ledgerfed.tasks.statistics.guards import Guard, cross_table_of, guards_of
 from ledgerfed.tasks.statistics.levels import no_and_yes, numbers_of
 from ledgerfed.tasks.statistics.rows import PATIENT, Rows
+from ledgerfed.tasks.statistics.shape_guards import shape_guards
 from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns, indicator, numeric_term
 from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_binary
 
@@ -38,7 +40,8 @@ _TRANSFORMS: Final[Mapping[str, Callable[[Floats], Floats]]] = {
 class Model:
     """A regression's columns and guards. `response` is the `outcome`, but in a Cox model the event.
 
-    `uses` names the columns of the table that a complete row has.
+    `uses` names the columns of the table that a complete row has. `shapes` has the last of the guards, each
+    with the columns that rest on it.
     """
 
     family: str
@@ -48,6 +51,7 @@ class Model:
     guards: tuple[Guard, ...]
     cross_table: tuple[Guard, ...]
     uses: tuple[str, ...]
+    shapes: Mapping[Guard, Sequence[DesignColumn]]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -68,7 +72,13 @@ class Design:
 
 
 def model_of(
-    text: str, family: str, event: str | None, *, codebook: Codebook, described: Sequence[Describe] | None
+    text: str,
+    family: str,
+    event: str | None,
+    *,
+    codebook: Codebook,
+    described: Sequence[Describe] | None,
+    rules: int | None,
 ) -> Model:
     """Return the model of a formula; only a plan with flags gives what it has `described`.
 
@@ -87,7 +97,8 @@ def model_of(
     guards = guards_of(family, formula, response, columns, codebook=codebook, described=described or ())
     cells = cross_table_of(family, formula, response, codebook) if described is None else ()
     uses = (*formula.columns, *filter(None, [event]))
-    return Model(family, outcome, response, columns, guards, cells, uses)
+    shapes = shape_guards(columns, codebook) if plan_rules(rules).guards_shapes else {}
+    return Model(family, outcome, response, columns, (*guards, *shapes), cells, uses, shapes)
 
 
 def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
@@ -181,6 +192,13 @@ class _Complete:
             chosen &= self.column(guard.above) > (guard.above.term.low + _slack(guard.above)) / MILLION
         if guard.below is not None:
             chosen &= self.column(guard.below) < (guard.below.term.high - _slack(guard.below)) / MILLION
+        for name, start, end in guard.spans:
+            numbers = numbers_of(self.values[name], self.codebook[name])
+            chosen &= (start <= numbers) & (numbers < end)
+        if guard.uncommon is not None:
+            name, commonest = guard.uncommon
+            values, rows = np.unique(self.values[name][chosen], return_counts=True)
+            chosen &= ~np.isin(self.values[name], values[np.argsort(rows, kind="stable")[-commonest:]])
         return len(np.unique(self.values[PATIENT][chosen])) if PATIENT in self.values else int(chosen.sum())
 
     def _having(self, levels: Sequence[tuple[str, int]]) -> Booleans:

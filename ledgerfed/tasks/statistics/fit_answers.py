@@ -18,8 +18,9 @@ from ledgerfed.protocol.fit_methods import CLUSTER, COMMON, FIXED
 from ledgerfed.protocol.totals import Quantity
 from ledgerfed.tasks.statistics.cases import Cases
 from ledgerfed.tasks.statistics.counts import Sums, triangle
-from ledgerfed.tasks.statistics.cross_answers import cross_sums, value_sums
+from ledgerfed.tasks.statistics.cross_answers import cross_sums, patient_sums, value_sums
 from ledgerfed.tasks.statistics.likelihoods import LinearPredictor, is_idle, products
+from ledgerfed.tasks.statistics.narrowed_design import count_by_halvings
 from ledgerfed.tasks.statistics.random_intercepts import marginal
 from ledgerfed.tasks.statistics.site_model import SiteModel
 
@@ -30,6 +31,11 @@ def _guards(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     del numbers, asked
     design = model.cases.design
     return [design.guarded, [len(design.z), design.left_out]]
+
+
+def _ranges(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
+    del numbers, asked
+    return [count_by_halvings(model.fit, model.cases)]
 
 
 def _first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
@@ -113,12 +119,16 @@ def _mixed(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
 
 
 def _closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
-    """Return the parts at the estimate; `numbers` are their sizes, θ, the rows of the meat, and the terms."""
+    """Return the parts at the estimate.
+
+    `numbers` are their sizes, θ, the rows of the meat, the compared terms, and any scales of the tested ones.
+    """
     if not len(model.cases):
         return _nothing(asked)
     sizes = dict(zip(PARTS, numbers, strict=False))
     theta, rest = np.split(numbers[len(PARTS) :], [model.size])
-    rows, terms = np.split(rest, [model.size * len(model.fit.terms) * bool(sizes["meat"])])
+    rows, rest = np.split(rest, [model.size * len(model.fit.terms) * bool(sizes["meat"])])
+    terms, scales = np.split(rest, [int(sizes["moments"]) // 2])
     sums: Sums = [[model.pearson(theta)]] if sizes["pearson"] else []
     if sizes["meat"]:
         is_by_member, found = model.fit.methods.cov_type == CLUSTER, model.at(theta)
@@ -129,7 +139,7 @@ def _closing(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
         found = model.within(theta[1:])
         sums += [found.gradient().tolist(), *[triangle(found.information())] * bool(sizes["within_matrix"])]
     if sizes["ph"]:
-        gradient, information = model.with_time(theta)
+        gradient, information = model.with_time(theta, scales)
         sums += [gradient.tolist(), triangle(information)]
     if sizes["moments"]:
         own = (_own_estimate(model, theta, *one) for one in terms.reshape(-1, 2))
@@ -179,6 +189,7 @@ def _nothing(asked: _Asked) -> Sums:
 
 
 FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
+    "ranges": _ranges,
     "first": _first,
     "guards": _guards,
     "products": _products,
@@ -190,5 +201,6 @@ FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
     "closing": _closing,
     "between": _between,
     "cross": cross_sums,
+    "patients": patient_sums,
     "pull": _pull,
 }

@@ -4,7 +4,8 @@ In their order:
 1. the events and the rows without one; of a numeric outcome, the rows off each end of its range;
 2. each level of each category, and each cell of an interaction of categories;
 3. for each numeric term, the rows above its low and those below its high, since a term may have two values;
-4. in a plan with flags, each cell of a cross table that it describes, if both columns are in the model.
+4. in a plan with flags, each cell of a cross table that it describes, if both columns are in the model;
+5. the rows that fix a spline, a polynomial or the slope of one level (`shape_guards`).
 
 These follow from the codebook. The cells of numbers with two values follow from the rows (`cross_answers`).
 """
@@ -25,13 +26,16 @@ from ledgerfed.tasks.statistics.variables import Codebook, written
 class Guard:
     """The complete rows that have all `levels`, and in which a column is `above` its low or `below` its high.
 
-    `name` reads after "too few".
+    `name` reads after "too few". Each column of `spans` lies from a first value up to below a second. The
+    column of `uncommon` has none of so many commonest values among the site's rows that pass all else.
     """
 
     name: str = field(compare=False)
     levels: frozenset[tuple[str, int]] = frozenset()
     above: DesignColumn | None = None
     below: DesignColumn | None = None
+    spans: tuple[tuple[str, float, float], ...] = ()
+    uncommon: tuple[str, int] | None = None
 
 
 def guards_of(
@@ -47,7 +51,7 @@ def guards_of(
     guards = [*_of_response(family, response)]
     for term in sorted(formula.terms, key=len):
         if all(is_category(factor, codebook) for factor in term):
-            guards += _cells([codebook[factor.column] for factor in term])
+            guards += level_cells([codebook[factor.column] for factor in term])
     guards += [guard for column in columns if column.numbers for guard in _off_ends(column)]
     used = {*formula.columns, *(name for name, _ in response.levels), *(f.column for f in response.numbers)}
     for table in described:
@@ -67,7 +71,7 @@ def cross_table_of(
     return tuple(
         Guard(f"{fate.name} among the {cell.name}", cell.levels, fate.above, fate.below)
         for term in sorted(formula.terms, key=len)
-        for cell in _cells([codebook[factor.column] for factor in term])
+        for cell in level_cells([codebook[factor.column] for factor in term])
         for fate in _of_response(family, response)
     )
 
@@ -86,7 +90,7 @@ def _of_response(family: str, response: DesignColumn) -> Iterator[Guard]:
         yield Guard("rows without an event", below=response)
 
 
-def _cells(variables: Sequence[Variable]) -> Iterator[Guard]:
+def level_cells(variables: Sequence[Variable]) -> Iterator[Guard]:
     for chosen in product(*(range(len(variable.levels)) for variable in variables)):
         pairs = list(zip(variables, chosen, strict=True))
         name = " and ".join(f"{variable.name} = {variable.levels[level]}" for variable, level in pairs)
@@ -104,10 +108,10 @@ def _off_ends(column: DesignColumn) -> tuple[Guard, Guard]:
 def _cross_table(variable: Variable, by: Variable) -> Iterator[Guard]:
     """Yield the cells of a described column in each group; numbers from 0 to 1 may be two levels."""
     if variable.levels:
-        yield from _cells([variable, by])
+        yield from level_cells([variable, by])
     elif (variable.low, variable.high) == (0, MILLION):
         term = Term(variable.name, 0, MILLION, is_indicator=False)
         ends = _off_ends(DesignColumn(term, (Factor(variable.name, variable.name),)))
-        for end, group in product(ends, _cells([by])):
+        for end, group in product(ends, level_cells([by])):
             name = f"{end.name} and {group.name.removeprefix('rows with ')}"
             yield Guard(name, group.levels, end.above, end.below)

@@ -19,6 +19,7 @@ from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.node.runtime.summing import SummingTask
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.tasks.statistics.own_rows import require_only_table
 from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
 from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words
@@ -91,6 +92,8 @@ def drafted_plan(text: str, earlier: StatisticsSettings | None, chosen: Mapping[
 def _plan_of(
     document: dict[str, Any], before: WrittenPlan | None, chosen: Mapping[str, Any]
 ) -> tuple[WrittenPlan, AnalysisPlan]:
+    if (task := document.pop("task", STATISTICS)) != STATISTICS:
+        raise InvalidValueError(f'the plan has task = {task!r:.80}; write "{STATISTICS}", or leave it out')
     written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
     require_known(document, KEYS, "part of a plan")
     written = replace(written, **chosen)

@@ -29,6 +29,7 @@ from ledgerfed.protocol.fit_methods import (
     NONROBUST,
     Category,
     Methods,
+    Shape,
     Spline,
 )
 from ledgerfed.protocol.versions import plan_rules
@@ -87,7 +88,7 @@ def regression_of(
     if not is_cox and not (isinstance(family, str) and family in (GAUSSIAN, BINOMIAL, POISSON)):
         raise InvalidValueError(f'family is "{GAUSSIAN}", "{BINOMIAL}" or "{POISSON}", got {family!r:.80}')
     formula = text_of(entry, "formula")
-    model = model_of(formula, family, event, codebook=narrower, described=described)
+    model = model_of(formula, family, event, codebook=narrower, described=described, rules=rules)
     methods, offset = _methods(entry, codebook, by_patient=by_patient), _offset(entry, family, narrower)
     columns = model.columns[methods.site_effects == FIXED :]
     outcome = model.outcome.term
@@ -145,7 +146,7 @@ def _plain(name: str, formula: str, event: str | None, model: Model) -> Regressi
 
 
 def _structure(text: str, model: Model, codebook: Codebook, rules: int | None) -> dict[str, Any]:
-    """Return the `categories` and `splines` of a formula, which a plan names from rules 9 on."""
+    """Return what a plan of these rules says of a formula besides its terms and guards."""
     formula, columns = parse(text), model.columns
     categories, splines = list[Category](), list[Spline]()
     for factor in formula.factors:
@@ -164,7 +165,18 @@ def _structure(text: str, model: Model, codebook: Codebook, rules: int | None) -
             used = {at: one for at, one in enumerate(columns) if own & {*one.numbers}}
             alone = tuple(at for at, one in used.items() if len((*one.numbers, *one.levels)) == 1)
             splines.append(Spline(name, factor.knots, alone, interacts=len(alone) < len(used)))
-    return {"categories": tuple(categories), "splines": tuple(splines)}
+    shapes = (
+        Shape(model.guards.index(guard), tuple(sorted({*map(columns.index, resting)})))
+        for guard, resting in model.shapes.items()
+    )
+    has_powers = any(factor.transform in (SPLINE, "square", "cube") for factor in formula.factors)
+    has_products = any(len(column.numbers) > 1 for column in columns)
+    return {
+        "categories": tuple(categories),
+        "splines": tuple(splines),
+        "shapes": tuple(shapes),
+        "narrows_ranges": plan_rules(rules).narrows_ranges and (has_powers or has_products),
+    }
 
 
 def competing_of(entry: Entry, codebook: Codebook) -> str | None:
@@ -253,7 +265,7 @@ def propensity_of(entry: Entry, codebook: Codebook, rules: int | None) -> Regres
     if "propensity" not in entry:
         return None
     formula = text_of(entry, "propensity")
-    model = model_of(formula, BINOMIAL, None, codebook=codebook, described=None)
+    model = model_of(formula, BINOMIAL, None, codebook=codebook, described=None, rules=rules)
     fit = replace(_plain("propensity", formula, None, model), **_structure(formula, model, codebook, rules))
     levels = codebook[parse(formula).outcome.column].levels
     return replace(

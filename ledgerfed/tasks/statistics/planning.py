@@ -60,6 +60,7 @@ from ledgerfed.tasks.statistics.variables import (
     require_known,
     require_levels,
     texts_of,
+    times_of,
     written,
 )
 
@@ -292,7 +293,7 @@ def _ticks(high: int) -> tuple[int, ...]:
 
 
 def _asked_times(given: object, time: str, high: int) -> tuple[int, ...]:
-    times = {round(millionths(one, "times")) for one in items_of(given, "times", "[30, 90, 365]")}
+    times = {round(millionths(one, "times")) for one in times_of(given)}
     for one in sorted(times):
         if not 0 <= one <= high:
             raise InvalidValueError(

@@ -17,7 +17,7 @@ from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_fits import ratio_name
 from ledgerfed.audit.results.study_incidence import estimate_name
 from ledgerfed.audit.results.study_survival import AT_TIMES
-from ledgerfed.audit.results.study_tables import curve_of, spline_charts
+from ledgerfed.audit.results.study_tables import curve_of, forest_terms, spline_charts
 from ledgerfed.audit.results.study_text import (
     basis_of,
     by_group,
@@ -30,7 +30,7 @@ from ledgerfed.audit.results.study_text import (
 from ledgerfed.display.fonts import fonts_for
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import without_middle
-from ledgerfed.protocol.analysis_plan import INTERCEPT, Curves, Regression
+from ledgerfed.protocol.analysis_plan import Curves, Regression
 
 _LONGEST, _LONGEST_TERM, _LONGEST_TITLE = 42, 56, 90
 _TIMES: Final = 12
@@ -86,11 +86,12 @@ def curves_figure(shown: Shown) -> Figure:
 
 
 def forest_figure(shown: Shown) -> Figure:
-    """Return a row for each term but the intercept: ratios on a logarithmic axis, or else coefficients."""
+    """Return a row for each of the `forest_terms`: ratios on a logarithmic axis, or else coefficients."""
     ratio, labels = ratio_name(cast("Regression", shown.analysis)), labels_of(shown) if shown.sites else {}
     names = ("ratio", "ratio_lower", "ratio_upper") if ratio else ("coef", "lower", "upper")
-    pairs = zip(shown.records(), grid_of(shown).rows, strict=True)
-    rows, texts = zip(*((row, cells[1]) for row, cells in pairs if row["term"] != INTERCEPT), strict=True)
+    records, cells = shown.records(), grid_of(shown).rows
+    places = forest_terms(cast("Regression", shown.analysis))
+    rows, texts = [records[at] for at in places], [cells[at][1] for at in places]
     value, low, high = (np.array([row[name] for row in rows], float) for name in names)
     terms = [labels.get(row["term"], row["term"]) for row in rows]
     label, style = _lettering([shown.title, *terms])

@@ -23,7 +23,7 @@ from ledgerfed.audit.results.study_parts import FLOW, flow_of
 from ledgerfed.audit.results.study_release import released
 from ledgerfed.audit.results.study_splines import SPLINE_CURVES, SPLINE_TESTS
 from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
-from ledgerfed.audit.results.study_tables import table_of
+from ledgerfed.audit.results.study_tables import forest_terms, table_of
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.simulation.verdicts import round_table, verdict_table
@@ -278,7 +278,7 @@ class RegressionResult(StatisticsResult):
 
     @property
     def ph_test(self) -> pd.DataFrame:
-        """The tests of proportional hazards, for each term and for all."""
+        """The tests of proportional hazards, for each term or spline, and for all."""
         return self._part(study_methods.PH_TEST, "fit a Cox model with ph_test=True")
 
     @property
@@ -367,11 +367,16 @@ class RegressionResult(StatisticsResult):
         return saved(splines_figure(self._shown), path)
 
     def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
-        """Return a forest plot of the effects with 95 % intervals, and write it to `path`."""
+        """Return a forest plot of the effects with 95 % intervals, and write it to `path`.
+
+        It leaves out the pieces of splines. A model of splines alone gives `plot_splines`.
+        """
         from ledgerfed.tasks.statistics.plots import forest_figure, saved
 
         if [*self.params.index] == [INTERCEPT]:
             raise NotFoundError("this model has only an intercept, and so no effect to plot; add a term")
+        if not forest_terms(cast("Regression", self._shown.analysis)):
+            return self.plot_splines(path)
         return saved(forest_figure(self._shown), path)
 
     def _by_term(self, column: str) -> pd.Series:

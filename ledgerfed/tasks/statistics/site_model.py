@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import cached_property
 
 import numpy as np
@@ -19,6 +20,7 @@ from ledgerfed.tasks.statistics.likelihoods import (
     mean_and_variance,
     own_intercept,
 )
+from ledgerfed.tasks.statistics.narrowed_design import narrow_cases
 from ledgerfed.tasks.statistics.own_estimates import own_estimates
 from ledgerfed.tasks.statistics.partial_likelihood import PartialLikelihood, RiskSets
 from ledgerfed.tasks.statistics.random_intercepts import marginal, own_mode
@@ -26,11 +28,17 @@ from ledgerfed.tasks.statistics.subdistribution import Subdistribution
 
 
 class SiteModel:
-    """The model `fit` of the `cases`; `times` are the pooled life table, if it has one."""
+    """The model `fit` of the `cases`; `times` are the pooled life table, if it has one.
 
-    def __init__(self, fit: Regression, cases: Cases, times: PooledTimes | None = None) -> None:
-        self.fit, self.cases, self._pooled = fit, cases, times
-        self.slopes = cases.design.z[:, fit.has_intercept :]
+    Its `slopes` are scaled by their ranges after any `halvings`, and `written_slopes` by those of the plan.
+    """
+
+    def __init__(
+        self, fit: Regression, cases: Cases, times: PooledTimes | None = None, halvings: Sequence[int] = ()
+    ) -> None:
+        self.fit, self.cases, self._pooled = fit, narrow_cases(fit, cases, halvings), times
+        self.slopes = self.cases.design.z[:, fit.has_intercept :]
+        self.written_slopes = cases.design.z[:, fit.has_intercept :]
 
     @property
     def nuisance(self) -> int:
@@ -89,11 +97,22 @@ class SiteModel:
             return found.scores()
         return found.scores() / np.sqrt(self.cases.weights * self.cases.largest)[:, None]
 
-    def with_time(self, theta: Floats) -> tuple[Floats, Floats]:
-        """Return gradient and information of a Cox model, with those of its terms' products with time."""
+    def with_time(self, theta: Floats, scales: Floats) -> tuple[Floats, Floats]:
+        """Return gradient and information of a Cox model, with those of its terms' products with time.
+
+        If there are `scales`, each term is multiplied by its own.
+        """
         if self.fit.methods.baseline == COMMON:
-            return CommonBaseline(self.exposures, theta).with_time(self._transformed(self._times.middles))
-        return PartialLikelihood(self._risk_sets, self.slopes, theta).with_time(self._transformed)
+            times = self._transformed(self._times.middles)
+            gradient, information = CommonBaseline(self.exposures, theta).with_time(times)
+        else:
+            likelihood = PartialLikelihood(self._risk_sets, self.slopes, theta)
+            gradient, information = likelihood.with_time(self._transformed)
+        factors = np.ones(len(gradient))
+        if len(scales):
+            factors[self.nuisance : self.nuisance + len(scales)] = scales
+            factors[-len(scales) :] = scales
+        return gradient * factors, information * np.outer(factors, factors)
 
     @cached_property
     def estimates(self) -> dict[int, tuple[float, float]]:

@@ -130,6 +130,11 @@ def items_of(given: object, what: str, example: str) -> list[Any]:
     return items
 
 
+def times_of(given: object) -> list[Any]:
+    """Return one time or a list of them as a list; R has no list of one number."""
+    return [given] if isinstance(given, Real) else items_of(given, "times", "[30, 90, 365]")
+
+
 def texts_of(given: object, what: str, example: str) -> tuple[str, ...]:
     """Return one text or a list of them as a tuple; InvalidValueError: `what` is neither."""
     texts = [given] if isinstance(given, str) else items_of(given, what, example)

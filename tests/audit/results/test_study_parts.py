@@ -46,7 +46,7 @@ def test_released_curves_have_no_small_number_at_risk_and_no_median_of_a_few_eve
     assert public.medians[["events", "median", "lower", "upper"]].iloc[-1].isna().all()
     assert public.at_times[["at_risk", "survival"]].iloc[-1].isna().all()
     counts = pd.concat([public.at_times.at_risk, public.medians["rows"], public.medians.events]).dropna()
-    assert ((counts >= 5) & (counts % 6 == 3)).all()
+    assert ((counts >= 5) & (counts % 3 == 0)).all()
     assert (public.logrank, public.stratified_logrank) == (None, None)
     assert "not reached" not in public.summary().split("Median survival")[1].splitlines()[3]
 

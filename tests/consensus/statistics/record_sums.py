@@ -13,24 +13,26 @@ from support.federations.study_replies import COLUMNS, METHODS, METHODS_9, outli
 
 from benchmarks.statistics.statistics_runs import run_plan
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.tasks.statistics.planning import make_plan
 
 PATH = Path(__file__).with_name("recorded_sums.json")
 compact = partial(json.dumps, separators=(",", ":"))
-CODED = {"coded": {"expression": "1 + (pain > 20)", "range": [0, 9]}}
+WIDE = {"age": {"range": [0, 1000]}, "spike": {"range": [0, 100_000]}}
+SPLINE = METHODS_9["cox with a spline"]
 ANALYSES = {
-    "cross counts of an interaction": {"kind": "glm", "formula": "level ~ coded * arm + age"},
-    "cross counts of an outcome": {"kind": "glm", "formula": "coded ~ arm", "site_effects": "fixed"},
-    "cross counts of visits": {"kind": "glm", "family": "poisson", "formula": "visits ~ arm"},
-    "cross counts of deaths": {"kind": "cox", "formula": "days ~ coded + arm", "event": "dead"},
-    "cross counts of a propensity": METHODS["logistic with a propensity"]
-    | {"propensity": "arm ~ age + coded"},
-    **METHODS_9,
+    "distinct values": {"kind": "describe", "columns": ["age", "spike"], "by": "arm"},
+    "narrowed spline with a test": SPLINE | {"ph_test": "identity", "weights_col": "years"},
+    "narrowed propensity": METHODS["logistic with a propensity"] | {"propensity": "arm ~ age + I(age**2)"},
+    "narrowed product with random sites": METHODS["linear with random sites"]
+    | {"formula": "level ~ age * pain"},
+    "cross counts of patients": {"kind": "glm", "family": "binomial", "formula": "ill ~ arm"},
 }
 
 
 def vector_of(name: str) -> dict:
-    plan = make_plan([{"name": name, **ANALYSES[name]}], COLUMNS | CODED)
+    cluster_col = "pain" if "patients" in name else None
+    plan = make_plan([{"name": name, **ANALYSES[name]}], COLUMNS | WIDE, cluster_col=cluster_col)
     history = run_plan(plan, sites()).history
     return {
         "plan": plan.document(),
@@ -47,7 +49,9 @@ def written(vector: dict) -> str:
 
 if __name__ == "__main__":
     before = json.loads(PATH.read_text("utf-8"))
-    vectors = {name: vector for name, vector in before.items() if "rules" not in vector["plan"]}
+    vectors = {
+        name: vector for name, vector in before.items() if vector["plan"].get("rules") != RULES.version
+    }
     vectors |= {name: vector_of(name) for name in ANALYSES}
     entries = (f" {compact(name)}: {{\n{written(vector)}\n }}" for name, vector in vectors.items())
     PATH.write_text("{\n" + ",\n".join(entries) + "\n}\n", "utf-8")

@@ -44,7 +44,7 @@ from ledgerfed.protocol.totals import MAX_SUMS, Answered
 VECTORS = json.loads(Path(__file__).with_name("recorded_sums.json").read_text("utf-8"))
 """Plans with the totals that generated sites once gave in floats, and what must follow from these.
 
-`record_sums.py` writes those of rules 9.
+`record_sums.py` writes those of the newest rules.
 """
 METHODS = [name for name, vector in VECTORS.items() if "round_to" in vector["plan"]]
 CODEBOOK = (
@@ -100,7 +100,7 @@ def test_the_golden_sums_have_every_step():
     assert {step for own in steps for step in own} == {
         *("filters", "counts", "values", "life", "split", "hazard", "first", "start", "gradient", "matrix"),
         *("mixed", "closing", "between", "propensity-first", "propensity-gradient", "propensity-matrix"),
-        *("cross", "propensity-cross", "parts", "fates"),
+        *("cross", "propensity-cross", "parts", "fates", "ranges", "propensity-ranges", "patients"),
     }
     assert any(own.count("closing") > 1 for own in steps)
 

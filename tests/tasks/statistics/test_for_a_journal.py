@@ -42,10 +42,12 @@ def test_a_released_curve_lies_within_the_bound_that_its_note_gives():
     exact = study_of(ROWS).kaplan_meier("days", "dead", "arm", times=[2, 5, 10])
     released = exact.release()
     [note] = (note for note in released.notes if "can move a curve" in note)
-    bounds = {group: float(bound) for bound, group in re.findall(r"(0\.\d\d) for (\w+)", note)}
+    bounds = {
+        group: float(bound) for bound, group in re.findall(r"(0\.\d+) for (\w+)", note.partition(";")[0])
+    }
     moved = (released.at_times.survival - exact.at_times.survival).abs()
     assert (moved <= exact.at_times.group.map(bounds)).all()
-    assert released.at_times.survival.tolist() == released.at_times.survival.round(2).tolist()
+    assert released.at_times.survival.tolist() == released.at_times.survival.round(3).tolist()
 
 
 def test_figures_have_the_words_of_the_codebook_and_steps_from_zero():

@@ -19,7 +19,9 @@ from ledgerfed.consensus.totals.statistics.life_tables import (
     Counting,
     first_spans,
 )
+from ledgerfed.consensus.totals.statistics.linear import triangle_size
 from ledgerfed.consensus.totals.statistics.mixed import mixed_quantities
+from ledgerfed.consensus.totals.statistics.narrowing import narrowable_terms, ranges_quantity
 from ledgerfed.consensus.totals.statistics.survival import survival_steps
 from ledgerfed.consensus.totals.steps import Reply, Steps, salt_ask
 from ledgerfed.errors import InvalidValueError
@@ -118,6 +120,8 @@ def _later(plan: AnalysisPlan, analysis: Analysis) -> Iterator[Sequence[Quantity
     if isinstance(analysis, Describe) and plan.rule_set.searches_quartiles:
         ranks = 6 * (plan.groups(analysis.by) + 1) * sum(one.is_numeric for one in plan.described(analysis))
         yield [Quantity(COUNT, 1 + min(ranks, quartile_search.MOST_CELLS) * quartile_search.MOST_PARTS)]
+    if not isinstance(analysis, Describe) and analysis.propensity is not None:
+        yield from _of_any_model(plan, analysis.propensity, 0)
     if not isinstance(analysis, Regression):
         return
     methods, groups = analysis.methods, plan.baselines(analysis)
@@ -127,11 +131,19 @@ def _later(plan: AnalysisPlan, analysis: Analysis) -> Iterator[Sequence[Quantity
         yield Counting(0, groups, methods.entry is not None).ask("split", [(0, 1)] * cells).quantities
     if nuisance and analysis.is_weighted:
         yield [Quantity(REAL, 4 * groups * (len(analysis.edges) + SPLITS * MOST_PARTS))]
-    yield first_quantities(plan, analysis, nuisance)
+    yield from _of_any_model(plan, analysis, nuisance)
     if methods.site_effects == RANDOM:
         yield mixed_quantities(analysis)
     sample = Sample(0, _PLENTY, [_PLENTY] * len(methods.heterogeneity), plan.min_sites)
     yield [Quantity(REAL, size) for size in closing_sizes(analysis, sample, nuisance).values() if size]
+
+
+def _of_any_model(plan: AnalysisPlan, fit: Regression, nuisance: int) -> Iterator[Sequence[Quantity]]:
+    yield first_quantities(plan, fit, nuisance)
+    if narrowable_terms(fit):
+        yield [ranges_quantity(fit)]
+    if plan.cluster_col is not None and plan.rule_set.counts_patients_by_outcome:
+        yield [Quantity(COUNT, 3 * triangle_size(len(fit.slopes) + 1))]
 
 
 def _plenty(ask: Ask) -> Reply:

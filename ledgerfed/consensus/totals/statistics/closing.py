@@ -15,11 +15,11 @@ from typing import Final
 
 from ledgerfed.consensus.totals.statistics.figures import Table, figure, pieces
 from ledgerfed.consensus.totals.statistics.linear import (
+    FIXED_FLOOR,
     ONE,
     Vector,
     applied,
     inner,
-    least_pivot,
     over,
     part_of,
     partial_inverse,
@@ -90,6 +90,8 @@ class Closing:
         rows = self.units.whitening(found) if sizes["meat"] else []
         at = [*found.theta, *(times(self.search.scale, value) for row in rows for value in row)]
         at += (number for term in terms for number in (term * ONE, self._error(term)))
+        if sizes["ph"] and self.search.rules.scales_pivot_floor:
+            at += map(self._test_scale, range(len(analysis.terms)))
         parts = yield from self._unheld("closing", sizes, at)
         if parts is None:
             return None
@@ -100,7 +102,7 @@ class Closing:
         if "within" in parts:
             table["within"] = self._within(parts["within"], parts.get("within_matrix"))
         if "ph" in parts:
-            table["ph_test"] = self._ph_test(parts["ph"], parts["ph_matrix"])
+            table |= self._ph_test(parts["ph"], parts["ph_matrix"])
         if compared:
             moments = dict(zip(terms, pieces(parts.get("moments", ()), 4), strict=True))
             if (spread := (yield from self._heterogeneity(compared, moments))) is None:
@@ -156,6 +158,10 @@ class Closing:
         at = self.search.nuisance + term
         return max(1, isqrt(max(0, self._dispersion * self.found.inverse[at][at])))
 
+    def _test_scale(self, term: int) -> int:
+        """Return the factor that keeps a term's digits in the test of proportional hazards, at any range."""
+        return 0 if term in self.search.dropped else max(ONE, self._error(term))
+
     def _covariance(self, meat: Vector | None) -> list[str]:
         if meat is None:
             return self.units.covariance(self.found.inverse, self._dispersion)
@@ -177,7 +183,7 @@ class Closing:
         inverse = part_of(pooled, kept)
         if triangle is not None:
             own, inverse = partial_inverse(
-                part_of(symmetric(self.search.scaled(triangle), len(totals)), kept)
+                part_of(symmetric(self.search.scaled(triangle), len(totals)), kept), self.search.floor()
             )
             kept = [kept[at] for at in own]
         shifts = applied(inverse, [gradient[slope] for slope in kept])
@@ -192,13 +198,14 @@ class Closing:
             for at, slope in enumerate(kept)
         ]
 
-    def _ph_test(self, totals: Vector, triangle: Vector) -> list[Table]:
-        """Return the score tests of each term's product with time, and last of all together."""
+    def _ph_test(self, totals: Vector, triangle: Vector) -> Table:
+        """Return the score tests of each term's product with time, last of all together, and of splines."""
+        floor = self.search.floor(self.sample.mean_weight)
         weight = times(self.search.scale, self.sample.mean_weight)
         score = [times(weight, value) for value in totals]
         matrix = symmetric([times(weight, value) for value in triangle], len(score))
         tested = range(len(score) - len(self.search.analysis.terms), len(score))
-        kept, inverse = partial_inverse(part_of(matrix, range(tested.start)))
+        kept, inverse = partial_inverse(part_of(matrix, range(tested.start)), floor)
         across = [[matrix[i][j] for j in kept] for i in tested]
         solved = [applied(inverse, row) for row in across]
         rest = [
@@ -211,8 +218,16 @@ class Closing:
             ]
             for i in tested
         ]
-        each = [score_test([value], [[variance[j][j]]]) for j, value in enumerate(rest)]
-        return [{"chi2": figure(chi2, ONE), "df": df} for chi2, df in (*each, score_test(rest, variance))]
+
+        def joint_test(terms: Sequence[int]) -> Table:
+            chi2, df = score_test([rest[term] for term in terms], part_of(variance, terms), floor)
+            return {"chi2": figure(chi2, ONE), "df": df}
+
+        all_terms, splines = range(len(rest)), self.search.analysis.splines
+        keys = {"ph_test": [*(joint_test([term]) for term in all_terms), joint_test(all_terms)]}
+        if splines and self.search.rules.tests_splines_jointly:
+            keys["ph_splines"] = [joint_test(spline.terms) for spline in splines]
+        return keys
 
     def _heterogeneity(
         self, compared: Mapping[int, int], moments: Mapping[int, Vector]
@@ -252,4 +267,4 @@ def _spread(members: int, weight: int, squares: int, first: int, second: int) ->
     if weight <= 0:
         return 0, 0
     q, room = max(0, second - first * first // weight), weight - over(squares, weight)
-    return q, over(max(0, q - (members - 1) * ONE), room) if room > least_pivot(weight) else 0
+    return q, over(max(0, q - (members - 1) * ONE), room) if room > FIXED_FLOOR.of(weight) else 0

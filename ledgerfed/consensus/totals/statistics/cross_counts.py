@@ -5,6 +5,7 @@ No member knows which values the others have. So from rules 9 on:
 2. a column is *binary* if it is an indicator, or if these rows are fewer than `min_cell`. It then counts as 1
    above its pooled mean, and else as 0;
 3. a fit that stands ends with the sum `cross`: the rows, and the events, in each pair of binary terms.
+   Where patients have several rows, the sum is `patients`, and also counts those with a row without event.
 
 Internal: it may change in any release.
 """
@@ -56,10 +57,16 @@ def cross_counts(
     size = pairs + (pairs if is_table else (len(terms) + 1) * has_events)
     cuts = [means.get(at, -ONE * (at in numeric)) for at in range(response + 1)]
     numbers = [*cuts, *(at * ONE for at in terms)]
-    (counts,) = (yield from search.ask("cross", Quantity(COUNT, size, isqrt(size) + 1), at=numbers)).values
+    step, sizes = "cross", [size]
+    if plan.cluster_col is not None and plan.rule_set.counts_patients_by_outcome:
+        step, sizes = "patients", [size, size - pairs]
+    quantities = (Quantity(COUNT, count, isqrt(count) + 1) for count in sizes if count)
+    counts, *without_event = (yield from search.ask(step, *quantities, at=numbers)).values
     is_binary = fit.family != COX and (response in means or response not in numeric)
-    found = {"terms": terms, "rows": [*counts[:pairs]], "events": [*counts[pairs:]], "is_binary": is_binary}
-    return {"cross": found}
+    cross = {"terms": terms, "rows": [*counts[:pairs]], "events": [*counts[pairs:]], "is_binary": is_binary}
+    if without_event:
+        cross["others"] = [*without_event[0]]
+    return {"cross": cross}
 
 
 def _has_cross_counts(plan: AnalysisPlan) -> bool:

@@ -74,7 +74,8 @@ def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:
         *with_values, table["members"], table["patients"] = last
         shown = [column | {"members": members} for column, members in zip(shown, with_values, strict=True)]
     if plan.rule_set.searches_quartiles:
-        exact = yield from searched_quartiles({place: variables[place] for place in numeric}, shown, index)
+        searched = {place: variables[place] for place in numeric}
+        exact = yield from searched_quartiles(searched, shown, index, plan.rule_set)
     else:
         off_grids = zip(numeric, pieces(last, len(GRIDS)), strict=True)
         scores = (Score.of(place, variables[place], shown[place]["counts"], off) for place, off in off_grids)

@@ -3,6 +3,7 @@
 1. A propensity model is fitted first, like any other; members weight their rows by it.
 2. A Cox model with a common baseline, or with a test on Kaplan-Meier times, opens a life table. A common
    baseline of weighted rows also needs its weighted events and exposures.
+   A model with splines, powers or products narrows its ranges (`narrowing`).
 3. The first sum has a matrix, and counts the rows of each guard. The fit ends there if a guard of the outcome
    has none (before rules 9, any guard), or if the complete rows or the members are too few.
 4. It is solved, or climbs to the maximum (`starts`, `newton`). The table names the terms that are not
@@ -53,6 +54,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     widened,
 )
 from ledgerfed.consensus.totals.statistics.mixed import MixedSearch
+from ledgerfed.consensus.totals.statistics.narrowing import in_written_ranges, narrow_ranges
 from ledgerfed.consensus.totals.statistics.newton import (
     REFERENCE,
     SEPARATED,
@@ -86,7 +88,7 @@ _MOST_MEMBERS: Final = 1 << 10
 def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
     """Ask for the sums of a regression, and return its table."""
     kind = MixedSearch if analysis.methods.site_effects == RANDOM else Search
-    fit = _Fit(plan, kind(analysis, index, plan.has_flags, may_drop=plan.rule_set.drops_terms))
+    fit = _Fit(plan, kind(analysis, index, plan.has_flags, rules=plan.rule_set))
     if plan.has_flags:
         return fit.table((yield from fit.with_flags()))
     if analysis.propensity is not None:
@@ -105,13 +107,13 @@ def propensity_steps(
     plan: AnalysisPlan, model: Regression, index: int
 ) -> Generator[Ask, Reply, tuple[Table, tuple[str, ...]]]:
     """Fit a propensity model; return its table, and its coefficients as numbers of an ask if it stands."""
-    fit = _Fit(
-        plan, Search(model, index, has_flags=False, prefix=PROPENSITY, may_drop=plan.rule_set.drops_terms)
-    )
+    fit = _Fit(plan, Search(model, index, has_flags=False, prefix=PROPENSITY, rules=plan.rule_set))
     found = yield from fit.estimate()
     if found.theta:
         yield from fit.count_cells()
-    return fit.table(found), as_numbers(found.theta)
+    return fit.table(found), as_numbers(
+        in_written_ranges(found.theta, fit.search.analysis.terms, model.terms)
+    )
 
 
 def first_quantities(plan: AnalysisPlan, analysis: Regression, nuisance: int) -> tuple[Quantity, ...]:
@@ -177,6 +179,7 @@ class _Fit:
 
     def estimate(self) -> Finding:
         """Ask for `first`, and find the maximum."""
+        yield from narrow_ranges(self.search)
         search, analysis, methods = self.search, self.search.analysis, self.search.analysis.methods
         at = [0] * (search.nuisance + len(analysis.terms)) * starts_at_zero(analysis)
         reply = yield from search.ask(
@@ -192,6 +195,7 @@ class _Fit:
         self.keys |= {"patients": cells.pop()} if methods.by_patient else {}
         self.keys |= {"rows": rows, "left_out": left_out, "cells": cells}
         self.keys |= {"members": members, "idle": idle, "capped": capped}
+        search.members = members
         own = members * (methods.site_effects == FIXED)
         needed = min(len(analysis.guards), analysis.outcome_guards if search.may_drop else len(cells))
         if failed := self._too_few(cells[:needed], rows, own):

@@ -6,6 +6,7 @@ Totals have 64 places. The other 64 keep the digits of an inverse, whose entries
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import dataclass
 from math import isqrt
 from typing import Final
 
@@ -14,8 +15,12 @@ from ledgerfed.protocol.fixedpoint import dot
 
 PLACES: Final = 128
 ONE: Final = 1 << PLACES
-_LEAST_PIVOT: Final = ONE >> 24
-_LEAST_SHARE_BITS: Final = 36
+_MARGIN_BITS: Final = 7
+"""A pivot of 2^7 times the rounding of its sum gives a standard error to about 0.3 %."""
+_HIGHEST_FLOOR: Final = ONE >> 16
+"""The pivot of a separated term falls to about 2^-12 before the fit names it."""
+_FLOAT_BITS: Final = 42
+"""So many bits are sure in a sum of squares that a member has added up in floats."""
 
 Vector = Sequence[int]
 Matrix = Sequence[Vector]
@@ -68,22 +73,38 @@ def symmetric(triangle: Vector, width: int) -> Matrix:
     return [[upper[min(i, j), max(i, j)] for j in range(width)] for i in range(width)]
 
 
-def least_pivot(diagonal: int) -> int:
-    """Return the part of a sum of squares that cannot be told from the rounding of the totals."""
-    return max(_LEAST_PIVOT, diagonal >> _LEAST_SHARE_BITS)
+@dataclass(frozen=True, slots=True)
+class PivotFloor:
+    """A pivot counts as 0 up to `least`, and up to 2^-`share_bits` of its column's sum of squares."""
+
+    least: int
+    share_bits: int
+
+    @classmethod
+    def above(cls, rounding: int) -> PivotFloor:
+        """Return the floor of a matrix whose entries are off by about `rounding`."""
+        return cls(min(max(1, rounding) << _MARGIN_BITS, _HIGHEST_FLOOR), _FLOAT_BITS)
+
+    def of(self, squares: int) -> int:
+        """Return the part of a sum of squares that cannot be told from rounding."""
+        return max(self.least, squares >> self.share_bits)
 
 
-def inverse_of(matrix: Matrix) -> Matrix | int:
+FIXED_FLOOR: Final = PivotFloor(ONE >> 24, share_bits=36)
+"""For matrices that no range scales, and for all under rules without `scales_pivot_floor`."""
+
+
+def inverse_of(matrix: Matrix, floor: PivotFloor = FIXED_FLOOR) -> Matrix | int:
     """Return the inverse of a positive definite matrix, or else a column that the others explain.
 
     It sweeps the columns in order (the sweep operator). A column is explained if its pivot is at most
-    `least_pivot`, or would be if it were swept last. The second test also bounds the inverse.
+    the `floor`, or would be if it were swept last. The second test also bounds the inverse.
     """
-    floors = [least_pivot(row[j]) for j, row in enumerate(matrix)]
+    floors = [floor.of(row[j]) for j, row in enumerate(matrix)]
     swept = [[*row] for row in matrix]
-    for k, floor in enumerate(floors):
+    for k, least in enumerate(floors):
         head, pivot = swept[k], swept[k][k]
-        if pivot <= floor:
+        if pivot <= least:
             return k
         for i, factor in enumerate(head):
             swept[i] = [old - factor * above // pivot for old, above in zip(swept[i], head, strict=True)]
@@ -91,7 +112,7 @@ def inverse_of(matrix: Matrix) -> Matrix | int:
         swept[k][k] = over(-ONE, pivot)
         for row, value in zip(swept, swept[k], strict=True):
             row[k] = value
-    explained = [j for j, floor in enumerate(floors) if not 0 < -swept[j][j] * floor < ONE * ONE]
+    explained = [j for j, least in enumerate(floors) if not 0 < -swept[j][j] * least < ONE * ONE]
     return explained[-1] if explained else [[-value for value in row] for row in swept]
 
 
@@ -100,26 +121,26 @@ def part_of(matrix: Matrix, kept: Sequence[int]) -> Matrix:
     return [[matrix[i][j] for j in kept] for i in kept]
 
 
-def partial_inverse(matrix: Matrix) -> tuple[list[int], Matrix]:
+def partial_inverse(matrix: Matrix, floor: PivotFloor) -> tuple[list[int], Matrix]:
     """Return the columns that are left when each that the others explain is dropped, and their inverse."""
     kept = [*range(len(matrix))]
-    while isinstance(inverse := inverse_of(part_of(matrix, kept)), int):
+    while isinstance(inverse := inverse_of(part_of(matrix, kept), floor), int):
         del kept[inverse]
     return kept, inverse
 
 
-def inverse_without(matrix: Matrix, dropped: Collection[int]) -> Matrix | int:
+def inverse_without(matrix: Matrix, dropped: Collection[int], floor: PivotFloor) -> Matrix | int:
     """Return what `inverse_of` does for the other columns, with zeros in place of the `dropped` ones."""
     kept = [j for j in range(len(matrix)) if j not in dropped]
-    if isinstance(inverse := inverse_of(part_of(matrix, kept)), int):
+    if isinstance(inverse := inverse_of(part_of(matrix, kept), floor), int):
         return kept[inverse]
     rows = {i: dict(zip(kept, row, strict=True)) for i, row in zip(kept, inverse, strict=True)}
     return [[rows.get(i, {}).get(j, 0) for j in range(len(matrix))] for i in range(len(matrix))]
 
 
-def score_test(score: Vector, variance: Matrix) -> tuple[int, int]:
+def score_test(score: Vector, variance: Matrix, floor: PivotFloor = FIXED_FLOOR) -> tuple[int, int]:
     """Return the chi-square statistic of a score, and its degrees of freedom."""
-    kept, inverse = partial_inverse(variance)
+    kept, inverse = partial_inverse(variance, floor)
     own = [score[j] for j in kept]
     return max(0, inner(own, applied(inverse, own))), len(kept)
 

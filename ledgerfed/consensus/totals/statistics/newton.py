@@ -18,15 +18,18 @@ from dataclasses import dataclass, field
 from math import isqrt
 from typing import Final, TypeVar
 
+from ledgerfed.consensus.totals.quantities import scale_of
 from ledgerfed.consensus.totals.statistics.figures import DONE, NO_CONVERGENCE, ROUGH, SEPARATION
 from ledgerfed.consensus.totals.statistics.linear import (
+    FIXED_FLOOR,
     ONE,
+    PLACES,
     Matrix,
+    PivotFloor,
     Vector,
     as_numbers,
     inner,
     inverse_without,
-    least_pivot,
     over,
     symmetric,
     times,
@@ -39,6 +42,7 @@ from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.fit_methods import COMMON
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
+from ledgerfed.protocol.versions import Rules
 
 STEPS: Final = 19
 """The most sums from the first matrix to the maximum."""
@@ -77,11 +81,13 @@ class Search:
     The numbers of each ask begin with the `context`, and its step with the `prefix`. `first` counts the sums
     up to the first matrix. The coefficients begin with `nuisance` bins of a baseline. `scale` takes weighted
     totals to a mean weight of 1. One that `may_drop` terms notes why it has `dropped` each, by position.
+    Each of the `members` has rounded its part of the newest matrix to a multiple of `resolution`.
     """
 
     analysis: Regression
     index: int
     has_flags: bool
+    rules: Rules
     sums: int = 0
     matrices: int = 0
     first: int = 0
@@ -89,8 +95,21 @@ class Search:
     context: tuple[str, ...] = ()
     nuisance: int = 0
     scale: int = ONE
-    may_drop: bool = False
+    members: int = 1
+    resolution: int = 0
     dropped: dict[int, str] = field(default_factory=dict)
+
+    @property
+    def may_drop(self) -> bool:
+        """Whether the fit goes on without a term that is not estimable."""
+        return self.rules.drops_terms
+
+    def floor(self, factor: int = ONE) -> PivotFloor:
+        """Return the floor of the newest matrix, at a mean weight of 1 and times a further `factor`."""
+        if not self.rules.scales_pivot_floor:
+            return FIXED_FLOOR
+        rounding = self.resolution * max(1, isqrt(self.members))
+        return PivotFloor.above(times(times(self.scale, factor), rounding))
 
     @property
     def rank(self) -> int:
@@ -99,13 +118,13 @@ class Search:
 
     def inverted(self, matrix: Matrix) -> Matrix | int:
         """Return the inverse without the dropped terms, or a coefficient that the others explain."""
-        return inverse_without(matrix, [self.nuisance + term for term in self.dropped])
+        return inverse_without(matrix, [self.nuisance + term for term in self.dropped], self.floor())
 
     def drop_aliased(self, matrix: Matrix) -> int | None:
         """Drop the slopes that the first matrix cannot fit; return a coefficient that ends the fit."""
         slopes = range(self.analysis.has_intercept, len(self.analysis.terms))
         for term in slopes if self.may_drop else ():
-            if matrix[self.nuisance + term][self.nuisance + term] <= least_pivot(0):
+            if matrix[self.nuisance + term][self.nuisance + term] <= self.floor().least:
                 self.dropped.setdefault(term, EMPTY)
         while isinstance(explained := self.inverted(matrix), int):
             if not self.may_drop or explained - self.nuisance not in slopes:
@@ -129,7 +148,11 @@ class Search:
         """Return the reply to one more sum."""
         self.sums += 1
         self.matrices += has_matrix
-        return (yield Ask(self.index, self.prefix + step, quantities, self.context + as_numbers(at)))
+        reply = yield Ask(self.index, self.prefix + step, quantities, self.context + as_numbers(at))
+        if has_matrix:
+            reals = [quantity for quantity in quantities if quantity.kind == REAL]
+            self.resolution = 1 << (PLACES - min(scale_of(quantity, reply.largest) for quantity in reals))
+        return reply
 
     def counted(self, steps: Generator[Ask, Reply, _Result]) -> Generator[Ask, Reply, _Result]:
         """Return the result of other steps, whose sums count as the fit's."""

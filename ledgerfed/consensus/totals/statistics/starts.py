@@ -17,10 +17,10 @@ from ledgerfed.consensus.totals.statistics.linear import (
     ONE,
     PLACES,
     Matrix,
+    PivotFloor,
     Vector,
     applied,
     inner,
-    least_pivot,
     symmetric,
     times,
     triangle_size,
@@ -59,7 +59,7 @@ def from_products(search: Search, reply: Reply, rows: int) -> Finding:
     inverse = search.inverted(products)
     assert not isinstance(inverse, int)
     if analysis.family == GAUSSIAN:
-        found = _least_squares(inverse, with_outcome, squares, rows - search.rank)
+        found = _least_squares(inverse, with_outcome, squares, rows - search.rank, search.floor())
         if not (isinstance(search, MixedSearch) and found.theta):
             return found
         search.weight, still = rows * ONE, [0] * (width + 2)
@@ -112,10 +112,12 @@ def _climb_from(search: Search, theta: Vector, units: Units) -> Finding:
     return Found(NO_CONVERGENCE, point) if isinstance(point, int) else (yield from search.climb(point, units))
 
 
-def _least_squares(inverse: Matrix, with_outcome: Vector, squares: int, freedom: int) -> Found:
+def _least_squares(
+    inverse: Matrix, with_outcome: Vector, squares: int, freedom: int, floor: PivotFloor
+) -> Found:
     theta = applied(inverse, with_outcome)
     residual = squares - inner(theta, with_outcome)
-    if residual <= least_pivot(squares):
+    if residual <= floor.of(squares):
         return Found(COLLINEAR, len(theta))  # the terms explain the outcome itself
     return Found(DONE, theta=theta, inverse=inverse, dispersion=residual // freedom)
 

@@ -64,8 +64,8 @@ MISTAKES = [
     (lambda: logistic(study_of()).conf_int(95), "such as 0.05 for 95 %; got 95"),
     (lambda: having(time=ROWS.time - 5).kaplan_meier("time", "dead"), "'time' holds -4"),
     (
-        lambda: study_of().kaplan_meier("time", "dead", times=30),
-        "times is a list such as [30, 90, 365], got 30",
+        lambda: study_of().kaplan_meier("time", "dead", times="30"),
+        "times is a list such as [30, 90, 365], got '30'",
     ),
 ]
 NO_RESULT = [
