@@ -180,7 +180,7 @@ natural <- function(x, knots) {
 }
 
 # The answer of a fit with the term natural(column, knots): its tests, and contrasts with the middle.
-with_spline <- function(fit, knots) {
+with_spline <- function(fit, knots, zph = NULL) {
   own <- which(startsWith(names(coef(fit)), "natural("))
   wald <- function(i) list(statistic = c(coef(fit)[i] %*% solve(vcov(fit)[i, i], coef(fit)[i])), df = length(i))
   values <- c(range(knots), (median(knots) + range(knots)) / 2)
@@ -188,11 +188,15 @@ with_spline <- function(fit, knots) {
   se <- sqrt(diag(contrast %*% vcov(fit)[own, own] %*% t(contrast)))
   others <- setdiff(names(coef(fit))[-own], "(Intercept)")
   by_term <- function(values) as.list(setNames(values[others], renamed(others, fit)))
-  list(
+  answer <- list(
     nobs = nrow(model.frame(fit)), params = by_term(coef(fit)), bse = by_term(sqrt(diag(vcov(fit)))),
     spline_tests = list("any effect" = wald(own), "not linear" = wald(own[-1])),
     spline_curve = list(value = values, coef = c(contrast %*% coef(fit)[own]), se = se)
   )
+  if (is.null(zph)) return(answer)
+  tests <- cox.zph(fit, zph)$table
+  rownames(tests) <- sub("^natural\\((.*), k\\)$", "rcs(\\1)", rownames(tests))
+  c(answer, list(ph_test = apply(tests, 1, function(row) list(statistic = row[["chisq"]], df = row[["df"]]))))
 }
 
 # An answer without the terms that R leaves out, or whose estimates run to infinity.

@@ -4,7 +4,9 @@
 
 A CASE is a name from tests/support/statistics/conformance_cases.py, or a pattern such as '*-random*'. Each
 gets a line with its worst error, as a share of its limit; a table of the worst errors by method follows.
-The exit code is 1 if a figure misses its limit, or an analysis is refused. R itself is not needed.
+Released figures have their errors as shares of what rounding allows, and the withheld ones are counted.
+The exit code is 1 if a figure misses its limit, an analysis is refused, or too much of the whole suite is
+withheld. R itself is not needed.
 If LEDGERFED_IST names the file of the International Stroke Trial, 16 models of that are added.
 """
 
@@ -14,13 +16,15 @@ import argparse
 import os
 import sys
 import time
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from math import inf
 
-from support.statistics.conformance import Deviation, analyse, deviations, r_answers
+from support.statistics.conformance import Deviation, analyse, r_answers
 from support.statistics.conformance_cases import CASES as PACKAGED
 from support.statistics.conformance_cases import STROKE, Case, rows_of
+from support.statistics.conformance_release import MOST_WITHHELD, all_deviations, withheld
 
 from ledgerfed.errors import LedgerFedError
 
@@ -39,7 +43,7 @@ def kind_of(case: Case) -> str:
         "spline": "rcs(" in given.get("formula", ""),
         "by patient": "cluster_col" in case.controls,
         "with terms that are not estimable": "not_estimable" in r_answers()[case.name],
-        "tripled range": case.is_tripled,
+        f"{case.widening} times the range": case.widening > 1,
     }
     return ", ".join([kind, *(name for name, holds in features.items() if holds)])
 
@@ -48,15 +52,16 @@ def worst_of(found: Sequence[Deviation]) -> Deviation:
     return max(found, key=lambda one: one.severity)
 
 
-def measured(case: Case) -> tuple[list[Deviation], int, float]:
-    """Return a case's errors, sums and seconds; a refusal, or a name that the API lacks, is a miss."""
+def measured(case: Case) -> tuple[list[Deviation], dict[str, bool], int, float]:
+    """Return a case's errors, withheld figures, sums and seconds; a refusal or a lacking name is a miss."""
     rows, start = rows_of(case), time.perf_counter()
     try:
         result = analyse(case, rows)
         seconds = time.perf_counter() - start
-        return [*deviations(case, result, r_answers()[case.name])], len(result.rounds()), seconds
+        errors = [*all_deviations(case, result, r_answers()[case.name])]
+        return errors, withheld(case, result), len(result.rounds()), seconds
     except (LedgerFedError, TypeError, AttributeError, KeyError) as error:
-        return [Deviation("no result", repr(error), inf, 0)], 0, time.perf_counter() - start
+        return [Deviation("no result", repr(error), inf, 0)], {}, 0, time.perf_counter() - start
 
 
 def table_lines(found: Mapping[str, Sequence[Deviation]]) -> Iterator[str]:
@@ -64,7 +69,8 @@ def table_lines(found: Mapping[str, Sequence[Deviation]]) -> Iterator[str]:
     worst: dict[tuple[str, str, float], tuple[Deviation, str]] = {}
     for label, own in found.items():
         for one in (one for one in own if one.is_miss or (one.limit and not one.quantity.startswith("p of"))):
-            key = kind_of(CASES[label]), one.quantity, one.limit
+            kind = "any" if one.quantity.startswith("released") else kind_of(CASES[label])
+            key = kind, one.quantity, one.limit
             if key not in worst or one.severity > worst[key][0].severity:
                 worst[key] = one, label
     yield "| method | quantity | worst error | limit | case |"
@@ -81,19 +87,25 @@ def main() -> int:
     for pattern in asked.cases:
         if not any(fnmatchcase(label, pattern) for label in CASES):
             parser.error(f"no case is named {pattern!r}; give a name such as {next(iter(CASES))!r}")
-    found = {}
+    found, by_widening = {}, defaultdict[int, list[bool]](list)
     for label in (label for label in CASES if any(fnmatchcase(label, one) for one in asked.cases)):
-        found[label], sums, seconds = measured(CASES[label])
+        found[label], figures, sums, seconds = measured(CASES[label])
+        by_widening[CASES[label].widening] += figures.values()
         worst = worst_of(found[label])
         verdict = "MISS" if worst.is_miss else "ok"
         lines = [f"{verdict:4} {label:42} {sums:2} sums {seconds:5.1f} s {worst.severity:5.0%}  {worst}"]
         lines += [f"       {one}" for one in found[label] if asked.misses and one.is_miss]
+        lines += [f"       withheld: {name}" for name, is_withheld in figures.items() if is_withheld]
         sys.stdout.write("\n".join(lines) + "\n")
         sys.stdout.flush()
     missed = sum(worst_of(own).is_miss for own in found.values())
     total = f"{len(found) - missed} of {len(found)} cases are within their limits"
     sys.stdout.write("\n".join(["", *table_lines(found), "", total, ""]))
-    return int(missed > 0)
+    for widening, lacks in sorted(by_widening.items()):
+        counted = f"{sum(lacks)} of {len(lacks)} summaries and main terms are withheld"
+        sys.stdout.write(f"{counted}, with {widening} times the ranges\n")
+    withholds_much = any(sum(lacks) > MOST_WITHHELD * len(lacks) for lacks in by_widening.values())
+    return int(missed > 0 or (withholds_much and len(found) == len(CASES)))
 
 
 if __name__ == "__main__":

@@ -45,7 +45,7 @@ def findings(result: Result) -> Iterator[str]:
 
 def of_the_suite() -> Iterator[str]:
     found = Counter[str]()
-    for case in (one for one in CASES.values() if not one.is_tripled and "time" not in one.arguments):
+    for case in (one for one in CASES.values() if one.widening == 1 and "time" not in one.arguments):
         result = analyse(case, rows_of(case))
         found.update(own := [*findings(result)])
         if BY_VALUES in own:

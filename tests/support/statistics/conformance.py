@@ -12,7 +12,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from math import ceil, floor, inf, isnan, nan, sqrt
 from pathlib import Path
@@ -81,11 +81,23 @@ def r_answers() -> Mapping[str, Answer]:
 def analyse(case: Case, rows: pd.DataFrame) -> Result:
     """Return ledgerfed's result, with its defaults for all that the case does not name."""
     columns: dict[str, Any] = dict(case.derived)
-    for name in case.spans if case.is_tripled else ():
+    for name in case.spans if case.widening == 3 else ():
         low = floor(rows[name].min()) if case.method == "describe" else 0
         columns[name] = {"range": [low, low + ceil(3 * (rows[name].max() - low))]}
+    if case.widening == 10:
+        columns = {
+            name: _tenfold(entry) for name, entry in analyse(replace(case, widening=1), rows).codebook.items()
+        }
     study = lf.simulate_statistics(rows, member_col="site", columns=columns or None, **case.controls)
     return getattr(study, case.method)(**case.arguments)
+
+
+def _tenfold(entry: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a number's entry as a generous person writes it; one of 0 and 1 may be an event, and stays."""
+    low, high = entry.get("range", (0, 1))
+    if (low, high) == (0, 1):
+        return entry
+    return {**entry, "range": [low, low + 10 * (high - low)], "skewed": False}
 
 
 def deviations(case: Case, result: Result, answer: Answer) -> Iterator[Deviation]:
@@ -95,12 +107,6 @@ def deviations(case: Case, result: Result, answer: Answer) -> Iterator[Deviation
     yield from (_adjusted if "adjusted" in answer else compare)(case, result, answer)
     if "flow" in answer:
         yield from _flow(result.flow, answer["flow"])
-
-
-def misses(case: Case, rows: pd.DataFrame, answer: Answer) -> list[str]:
-    """Run a case, and return a line for each error beyond its limit, the worst first."""
-    missed = [one for one in deviations(case, analyse(case, rows), answer) if one.is_miss]
-    return [str(one) for one in sorted(missed, key=lambda one: -one.severity)]
 
 
 def exact_curve(steps: Answer, times: Iterable[float]) -> pd.DataFrame:
@@ -118,7 +124,7 @@ def exact_curve(steps: Answer, times: Iterable[float]) -> pd.DataFrame:
     return ends.where(pd.Series((survival > 0) & (survival < 1)), axis=0).assign(survival=survival)
 
 
-def _plain(name: object) -> str:
+def plain(name: object) -> str:
     return re.sub(r"(?<=\d)\.0(?=\]|$)", "", str(name))
 
 
@@ -126,12 +132,12 @@ def _as_c(term: str) -> str:
     return term.replace("factor(", "C(")
 
 
-def _by(table: pd.DataFrame, column: str) -> dict[str, pd.DataFrame]:
-    return {_plain(name): own for name, own in table.groupby(column, sort=False)}
+def by_name(table: pd.DataFrame, column: str) -> dict[str, pd.DataFrame]:
+    return {plain(name): own for name, own in table.groupby(column, sort=False)}
 
 
 def _records(table: pd.DataFrame, column: str) -> dict[str, dict[str, Any]]:
-    return {_plain(row[column]): row for row in table.to_dict("records")}
+    return {plain(row[column]): row for row in table.to_dict("records")}
 
 
 def _names(quantity: str, ours: Iterable[str], theirs: Iterable[str]) -> Deviation:
@@ -165,10 +171,10 @@ def _test(quantity: str, place: str, ours: Answer, theirs: Answer, limit: float)
 
 
 def _table_one(case: Case, result: lf.Description, answer: Answer) -> Iterator[Deviation]:
-    columns = _by(result.table, "column")
+    columns = by_name(result.table, "column")
     yield _names("columns", columns, answer["columns"])
     for column in (name for name in answer["columns"] if name in columns):
-        groups, theirs = _by(columns[column], "group"), answer["columns"][column]
+        groups, theirs = by_name(columns[column], "group"), answer["columns"][column]
         yield _names("groups", groups, theirs["groups"])
         for group in (name for name in theirs["groups"] if name in groups):
             place, shown, wanted = f"{column}, {group}", groups[group], theirs["groups"][group]
@@ -210,7 +216,7 @@ def _numbers(place: str, row: pd.Series, wanted: Answer, limit: float | None) ->
 
 
 def _curves(case: Case, result: lf.SurvivalCurves, answer: Answer) -> Iterator[Deviation]:
-    tables = _by(result.table, "group")
+    tables = by_name(result.table, "group")
     yield _names("groups", tables, answer["groups"])
     groups = {name: wanted for name, wanted in answer["groups"].items() if name in tables}
     for group, wanted in groups.items():
@@ -222,7 +228,7 @@ def _curves(case: Case, result: lf.SurvivalCurves, answer: Answer) -> Iterator[D
     for group, wanted in groups.items():
         yield from _medians(group, _records(result.medians, "group")[group], wanted)
         if "at_times" in wanted:
-            yield from _at_times(group, _by(result.at_times, "group")[group], tables[group], wanted)
+            yield from _at_times(group, by_name(result.at_times, "group")[group], tables[group], wanted)
 
 
 def _life_table(group: str, table: pd.DataFrame, wanted: Answer) -> Iterator[Deviation]:
@@ -275,7 +281,7 @@ def _adjusted(case: Case, result: lf.SurvivalCurves, answer: Answer) -> Iterator
         shown = shown.assign(
             survival=1 - shown["incidence"], lower=1 - shown["upper"], upper=1 - shown["lower"]
         )
-    groups = _by(shown, "group")
+    groups = by_name(shown, "group")
     yield _names("groups", groups, answer["adjusted"])
     for group in (name for name in answer["adjusted"] if name in groups):
         ours, exact = groups[group].reset_index(), pd.DataFrame(answer["adjusted"][group], dtype=float)
@@ -297,10 +303,10 @@ def _ten_at_risk_until(wanted: Answer) -> float:
 def _fit(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[Deviation]:
     is_common = case.arguments.get("baseline") == "common"
     in_ses, share = APPROXIMATE_FIT if is_common or "propensity" in case.arguments else EXACT_FIT
-    params, bse = (own.rename(_plain).rename(_as_c) for own in (result.params, result.bse))
+    params, bse = (own.rename(plain).rename(_as_c) for own in (result.params, result.bse))
     yield _names("terms without an estimate", params.index[params.isna()], answer.get("not_estimable", ()))
     if "spline_tests" in answer:
-        yield from _spline(result, answer)
+        yield from _spline(result, answer, in_ses, share)
     else:
         yield _names("terms", params.dropna().index, answer["params"])
     yield Deviation("no convergence", "", int(not result.converged), 0)
@@ -321,17 +327,15 @@ def _fit(case: Case, result: lf.RegressionResult, answer: Answer) -> Iterator[De
         yield from _balance(_records(result.balance, "term"), answer["balance"])
 
 
-def _spline(result: lf.RegressionResult, answer: Answer) -> Iterator[Deviation]:
+def _spline(result: lf.RegressionResult, answer: Answer, in_ses: float, share: float) -> Iterator[Deviation]:
     """Yield the errors of what does not depend on the spline's basis."""
     tests, curve = _records(result.spline_tests, "test"), result.spline_curves.set_index("value")
     for name, wanted in answer["spline_tests"].items():
-        yield from _test("a spline's test", name, tests[name], wanted, EXACT_FIT[0])
+        yield from _test("a spline's test", name, tests[name], wanted, in_ses)
     for wanted in pd.DataFrame(answer["spline_curve"]).itertuples():
         ours, place = curve.loc[wanted.value], f"spline at {wanted.value:g}"
-        yield Deviation(
-            "coefficient in SEs", place, abs(ours["coef"] - wanted.coef) / wanted.se, EXACT_FIT[0]
-        )
-        yield Deviation("SE", place, _share(ours["se"], wanted.se), EXACT_FIT[1])
+        yield Deviation("coefficient in SEs", place, abs(ours["coef"] - wanted.coef) / wanted.se, in_ses)
+        yield Deviation("SE", place, _share(ours["se"], wanted.se), share)
 
 
 def _heterogeneity(rows: Answer, wanted: Answer) -> Iterator[Deviation]:

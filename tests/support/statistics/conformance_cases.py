@@ -26,8 +26,8 @@ class Case:
     """A call of a study's `method`, and the statements `r` that give R's answer.
 
     `derived` are entries of the study's codebook, `controls` its further arguments, and `scores` the columns
-    whose quartiles must be exact. A case with `spans` has a twin that `is_tripled`: its codebook gives these
-    columns three times their range.
+    whose quartiles must be exact. Twins have a `widening`: a case with `spans` has one whose codebook gives
+    these columns three times their range, and every case has one with ten times all its ranges.
     """
 
     name: str
@@ -38,12 +38,12 @@ class Case:
     controls: Mapping[str, Any] = field(default_factory=dict)
     scores: tuple[str, ...] = ()
     spans: tuple[str, ...] = ()
-    is_tripled: bool = False
+    widening: int = 1
 
     @property
     def label(self) -> str:
         """The name, which twins share along with their answer, and which of them this is."""
-        return self.name + "-tripled" * self.is_tripled
+        return self.name + {1: "", 3: "-tripled", 10: "-tenfold"}[self.widening]
 
     @property
     def data(self) -> str:
@@ -56,10 +56,11 @@ class Case:
         return f"{zlib.crc32(self.r.encode()):08x}"
 
     def twins(self) -> Iterator[Case]:
-        """Yield the case, and the one with tripled ranges if it has one."""
+        """Yield the case, and those with wider ranges."""
         yield self
         if self.spans:
-            yield replace(self, is_tripled=True)
+            yield replace(self, widening=3)
+        yield replace(self, widening=10)
 
 
 def _case(name: str, method: str, **keys: Any) -> Case:
@@ -275,6 +276,13 @@ def stroke() -> pd.DataFrame:
     return rows[f"site RXASP RXHEP AGE SEX RSBP RCONSC STYPE RATRIAL RDELAY {_OUTCOMES}".split()]
 
 
+def quarters() -> pd.DataFrame:
+    """Men with HIV, with a row for each quarter of a year; AIDS can stand only in a man's last row."""
+    men = _dealt("mstate", "aidssi", 4, "time status ccr5 patnr").rename(columns={"patnr": "patient"})
+    rows = men.loc[men.index.repeat(np.ceil(men.time * 4))].reset_index(drop=True)
+    return rows.assign(aids=((rows.status == 1) & ~rows.patient.duplicated(keep="last")).astype(int))
+
+
 _OUTCOMES = "DIED ID14 STRK14 ISC14 H14 PE14 NCB14"
 DATA: Mapping[str, Callable[[], pd.DataFrame]] = {
     **{load.__name__: load for load in (opt, indo, bmt, dnase, aids, nwtco, transplant, medpar, stays, cbpp)},
@@ -293,6 +301,12 @@ DATA: Mapping[str, Callable[[], pd.DataFrame]] = {
     "election": lambda: _picked("carData", "CES11", "province", "abortion gender importance urban weight"),
     "weaning": lambda: _picked("KMsurv", "bfeed", "ybirth", "duration delta race poverty smoke yschool"),
     "pneumonia": lambda: _picked("KMsurv", "pneumon", "region", "chldage hospital mthage smoke nsibs"),
+    "psa": lambda: _dealt(
+        "medicaldata", "blood_storage", 4, "TimeToRecurrence Recurrence PreopPSA Units PVol Age AA"
+    ),
+    "receptors": lambda: _dealt("survival", "rotterdam", 5, "dtime death pgr age hormon"),
+    "prostate": lambda: _dealt("asaur", "prostateSurvival", 4, "survTime status grade"),
+    "quarters": quarters,
     "rossi": lambda: _dealt("carData", "Rossi", 4, "week arrest fin age prio"),
     "jobless": lambda: _dealt("Ecdat", "UnempDur", 6, "spell censor1 ui age logwage"),
     "lalonde": lambda: _dealt("MatchIt", "lalonde", 4, "treat age educ race married re74 re78"),
@@ -1555,9 +1569,72 @@ NOT_ESTIMABLE = (
     ),
 )
 
+_OF_PSA, _KNOTS_OF_PSA = "rcs(PreopPSA, [2.5, 4, 6, 9, 20])", "k <- c(2.5, 4, 6, 9, 20);"
+SKEWED_OR_RARE = (
+    describe(
+        "psa-table",
+        "PreopPSA Units PVol",
+        by="Recurrence",
+        r="table_one(PreopPSA, Units, PVol, by = Recurrence)",
+    ),
+    cox(
+        "psa-spline-cox",
+        f"TimeToRecurrence ~ {_OF_PSA} + Age",
+        "Recurrence",
+        ph_test="identity",
+        r=f"{_KNOTS_OF_PSA} with_spline(coxph(Surv(TimeToRecurrence, Recurrence) ~ natural(PreopPSA, k)"
+        " + Age + strata(site), d), k, 'identity')",
+    ),
+    common(
+        "psa-spline-common",
+        f"TimeToRecurrence ~ {_OF_PSA} + Age",
+        "Recurrence",
+        r=f"{_KNOTS_OF_PSA} with_spline(coxph(Surv(TimeToRecurrence, Recurrence) ~ natural(PreopPSA, k)"
+        " + Age, d), k)",
+    ),
+    glm(
+        "psa-products",
+        "Recurrence ~ Age * PVol * PreopPSA",
+        "binomial",
+        r="model(glm(Recurrence ~ Age * PVol * PreopPSA, binomial, d))",
+    ),
+    glm(
+        "receptors-spline-logistic",
+        "death ~ rcs(pgr, [0, 8, 41, 170, 700]) + age",
+        "binomial",
+        r="k <- c(0, 8, 41, 170, 700); with_spline(glm(death ~ natural(pgr, k) + age, binomial, d), k)",
+    ),
+    glm(
+        "receptors-iptw-cubic",
+        "death ~ hormon",
+        "binomial",
+        propensity="hormon ~ age + I(age**2) + I(age**3)",
+        r="iptw(hormon ~ age + I(age^2) + I(age^3), 'ATT', death);"
+        " model(glm(death ~ hormon, binomial, d, weights = w), 'HC0')",
+        estimand="ATT",
+    ),
+    incidence(
+        "prostate-incidence-rare",
+        "survTime",
+        "own",
+        "other",
+        by="grade",
+        times=[3, 12, 60],
+        derived={"own": "status == 1", "other": "status == 2"},
+        r="adjusted(survTime, status == 1, status == 2, grade, c(3, 12, 60))",
+    ),
+    glm(
+        "quarters-by-patient",
+        "aids ~ ccr5",
+        "binomial",
+        controls=_BY_PATIENT,
+        r="model(glm(aids ~ ccr5, binomial, d), 'patient')",
+    ),
+)
+
 ANALYSES = (
     *(*TABLES, *CURVES, *GLMS, *FIXED, *RANDOM, *HETEROGENEITY, *COX, *COMMON, *WEIGHTED),
-    *(*COMPETING, *WEIGHTED_CURVES, *SPLINES, *PATIENTS, *NOT_ESTIMABLE),
+    *(*COMPETING, *WEIGHTED_CURVES, *SPLINES, *PATIENTS, *NOT_ESTIMABLE, *SKEWED_OR_RARE),
 )
 CASES = {twin.label: twin for case in ANALYSES for twin in case.twins()}
 

@@ -1,12 +1,13 @@
-"""On real data, a study gives what R gives on the pooled rows. A refusal where R answers is a failure.
+"""On real data, a study gives and releases what R gives on the pooled rows. A refusal is a failure.
 
 benchmarks/statistics/statistics_conformance.py prints the errors of the same cases.
 """
 
 import pandas as pd
 import pytest
-from support.statistics.conformance import R_ANSWERS, exact_curve, misses, r_answers
+from support.statistics.conformance import R_ANSWERS, analyse, exact_curve, r_answers
 from support.statistics.conformance_cases import ANALYSES, CASES, CURVES, STROKE, rows_of
+from support.statistics.conformance_release import MOST_WITHHELD, misses, withheld
 
 QUICK = {
     "opt-table-scores",
@@ -53,6 +54,13 @@ IN_CI = {
     "eyes-by-patient",
     "indo-separated-reference",
     "colon-separated-cox",
+    "psa-table-tenfold",
+    "psa-spline-cox-tenfold",
+    "psa-spline-common-tenfold",
+    "receptors-spline-logistic-tenfold",
+    "receptors-iptw-cubic-tenfold",
+    "prostate-incidence-rare",
+    "quarters-by-patient",
 }
 
 
@@ -66,6 +74,15 @@ def marked(label):
 def test_an_analysis_agrees_with_r(case):
     missed = misses(case, rows_of(case), r_answers()[case.name])
     assert not missed, "\n".join(missed[:20])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("widening", [1, 10])
+def test_a_release_withholds_few_summaries_and_main_terms_of_large_groups(widening):
+    cases = [case for case in CASES.values() if case.widening == widening]
+    figures = [lacks for case in cases for lacks in withheld(case, analyse(case, rows_of(case))).values()]
+    assert len(figures) > 500
+    assert sum(figures) <= MOST_WITHHELD * len(figures)
 
 
 def test_r_has_answered_the_cases_as_they_stand():

@@ -10,8 +10,6 @@ Only test_against_r.py has what statsmodels lacks or gets wrong: Cox models with
 tests of proportional hazards, and random intercepts of logistic and Poisson models.
 """
 
-from itertools import combinations
-
 import numpy as np
 import pandas as pd
 import patsy
@@ -20,12 +18,13 @@ import statsmodels.api as sm
 import statsmodels.formula.api as smf
 from scipy.optimize import minimize_scalar
 from scipy.special import expit
-from statsmodels.duration.survfunc import SurvfuncRight, survdiff
+from statsmodels.duration.survfunc import survdiff
 from statsmodels.regression.mixed_linear_model import MixedLMParams
-from support.statistics.conformance import FEWEST_AT_RISK, exact_curve, misses
 from support.statistics.conformance_cases import YEAR, common, cox, curves, describe, glm
+from support.statistics.conformance_release import misses
+from support.statistics.pooled_answers import pooled_curve, pooled_table
 
-from benchmarks.statistics.statistics_reference import FAMILIES, QUARTILES, generated
+from benchmarks.statistics.statistics_reference import FAMILIES, generated
 
 SITES = (5, 2, 40, 12, 3, 25, 8, 33)
 """The number of sites, by seed."""
@@ -83,33 +82,6 @@ def require_agreement(case, rows, answer):
 # Table 1
 
 
-def pooled_smd(a, b):
-    if pd.api.types.is_numeric_dtype(a):
-        return abs(a.mean() - b.mean()) / np.sqrt((a.var() + b.var()) / 2)
-    p, q = pd.concat([one.value_counts(normalize=True) for one in (a, b)], axis=1).fillna(0).to_numpy().T
-    covariance = (np.diag(p + q) - np.outer(p, p) - np.outer(q, q)) / 2
-    return np.sqrt((p - q) @ np.linalg.pinv(covariance, 1e-10) @ (p - q))
-
-
-def pooled_summary(values):
-    missing = {"missing": values.isna().sum()}
-    if not pd.api.types.is_numeric_dtype(values):
-        return missing | {"levels": values.value_counts().to_dict()}
-    quartiles = {name: values.quantile(share) for name, share in QUARTILES.items()}
-    return missing | quartiles | {"count": values.count(), "mean": values.mean(), "sd": values.std()}
-
-
-def pooled_table(rows, columns, by):
-    def column(name):
-        groups = {str(level): own[name] for level, own in rows.groupby(by)}
-        return {
-            "groups": {group: pooled_summary(own) for group, own in (groups | {"all": rows[name]}).items()},
-            "smd": np.mean([pooled_smd(a, b) for a, b in combinations(groups.values(), 2)]),
-        }
-
-    return {"nobs": len(rows), "columns": {name: column(name) for name in columns}}
-
-
 @pytest.mark.parametrize("seed", SEEDS)
 def test_table_one_equals_the_pooled_one(seed):
     rows, by, columns = sites(seed), ("arm", "stage")[seed % 2], "age crp cost dose score sex"
@@ -118,27 +90,6 @@ def test_table_one_equals_the_pooled_one(seed):
 
 
 # Curves
-
-
-def first_half(times, survival):
-    """Return when a step function falls to a half, as R does: the middle of a step that lies there."""
-    reached, below = times[survival <= 0.5 + 1e-9], times[survival < 0.5 - 1e-9]
-    return (reached[0] + (below[0] if len(below) else reached[0])) / 2 if len(reached) else None
-
-
-def pooled_curve(times, events, asked):
-    fit = SurvfuncRight(times, events)
-    steps = {"time": fit.surv_times, "at_risk": fit.n_risk, "events": fit.n_events}
-    whole = exact_curve(steps, fit.surv_times).rename(columns={"survival": "median"})
-    assert whole["median"].to_numpy() == pytest.approx(fit.surv_prob)
-    at_risk = [(times >= time).sum() for time in asked]
-    return {
-        "rows": len(times),
-        "steps": steps,
-        "ten_at_risk_until": np.sort(times)[-FEWEST_AT_RISK],
-        "medians": {name: first_half(fit.surv_times, whole[name].to_numpy()) for name in whole},
-        "at_times": exact_curve(steps, asked).assign(time=asked, at_risk=at_risk).to_dict("list"),
-    }
 
 
 def pooled_curves(rows, time, by):
