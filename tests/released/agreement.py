@@ -1,5 +1,7 @@
 """When today's program says the same about stored files as the release that made them."""
 
+from unittest.mock import ANY
+
 import pytest
 from support.harness.node_processes import called
 
@@ -32,6 +34,31 @@ def require_same_forecast(found, said):
     low, high = "ledgerfed-lo-80", "ledgerfed-hi-80"
     for one, other in ((today, then), (then, today)):
         assert all(a < y < b for a, y, b in zip(other[low], one["ledgerfed"], other[high], strict=True))
+
+
+def require_same_statistics(found, said, tolerance=1e-9):
+    """The exact numbers of every table are the same. Words and figures may change, and parts be added."""
+    require_same(found, {key: said[key] for key in ("state", "sums", "model", "members")})
+    for table, stored in zip(found["results"], said["results"], strict=True):
+        name, lasting = stored["name"], stored.keys() - {"title", "notes", "figures", "parts", "rows"}
+        require_same(table, {key: stored[key] for key in lasting}, tolerance, name)
+        require_same(table["rows"], _rows_without_spline_ratios(stored), tolerance, name)
+        parts = {part["name"]: part for part in table["parts"]}
+        for part in stored["parts"]:
+            numbers = {"header": part["header"], "rows": part["rows"]}
+            require_same(parts, {part["name"]: numbers}, tolerance, name)
+
+
+def _rows_without_spline_ratios(table):
+    """d8bc4538 gave each piece of a spline a ratio, which means nothing: no piece can change alone."""
+    splines = [row[0] for part in table["parts"] if part["name"] == "spline_tests" for row in part["rows"]]
+    rows = [list(row) for row in table["rows"]]
+    for row in rows:
+        is_piece = any(row[0] == column or row[0].startswith(f"rcs({column})") for column in splines)
+        if is_piece:
+            for heading in ("ratio", "ratio_lower", "ratio_upper"):
+                row[table["header"].index(heading)] = ANY
+    return rows
 
 
 def require_same_audit(report, said):

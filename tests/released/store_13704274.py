@@ -2,8 +2,8 @@
 
     PYTHONPATH=tests python -m released.store_13704274 [NAME ...]
 
-The script says how the files came about, and is a pattern for the next release; the files themselves never
-change. The two scripts that it calls say where keys and patients come from.
+The script says how the files came about; the files themselves never change.
+The two scripts that it calls say where keys and patients come from.
 """
 
 from __future__ import annotations

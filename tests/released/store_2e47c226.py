@@ -76,14 +76,15 @@ def play_studies(program, clinics):
     clinics.stop()
 
 
-def store_consortium(program, stored, scratch):
+def store_consortium(program, stored, scratch, play=play_studies):
+    """`play` runs the studies, and may return further answers to keep."""
     folder, port = stored.made_in, founder_port()
     with running(folder) as clinics:
         program("init", "--consortium", "--members", len(NAMES), "--file", clinics.decisions)
         clinics.decisions.write_text(Plan().edited(clinics.decisions.read_text(), port))
         clinics.admit(program, lambda _: ())
         clinics.await_started()
-        play_studies(program, clinics)
+        further_answers = play(program, clinics) or {}
     for study in STARTED:
         program("audit", "export", "--study", study, "--dir", folder / FOUNDER, "-o", folder / f"{study}.zip")
     back_up(program, folder, scratch)
@@ -93,7 +94,7 @@ def store_consortium(program, stored, scratch):
         said[name] = {"signed": {one: signed(folder / name / "studies" / one) for one in STARTED}}
     for name in BACKED_UP:
         said[name] |= {k: program(*words) for k, words in stored_consortium.questions(folder / name).items()}
-    write_answers(stored, said)
+    write_answers(stored, said | further_answers)
 
 
 def store(program, stored, scratch):

@@ -20,6 +20,7 @@ from released.plans import (
     PLANS,
     PLANS_OF_2E47C226,
     PLANS_OF_13704274,
+    PLANS_OF_D8BC4538,
     RISK,
     STATISTICS,
     Plan,
@@ -31,6 +32,8 @@ MADE_IN = Path("/tmp/clinics")
 BACKED_UP = ("north", "south")
 PASSPHRASE = "the passphrase of a test"
 """From 55f9e6c on, south's backup is encrypted with it."""
+MIDWAY_ROUNDS = 3
+"""From d8bc4538 on, statistics are also stored after so many sums, in the middle of their fits."""
 RESOURCES = (
     *("", "/rounds", "/rounds/2/updates", "/rounds/2/scores", "/rounds/2/certificate"),
     *("/nodes", "/nodes/1/reputation", "/nodes/1/statement", "/epochs", "/models"),
@@ -49,7 +52,7 @@ class Stored:
 
     @property
     def plan(self):
-        return (PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274).get(self.name, Plan())
+        return (PLANS | PLANS_OF_2E47C226 | PLANS_OF_13704274 | PLANS_OF_D8BC4538).get(self.name, Plan())
 
     @property
     def made_in(self):
@@ -58,6 +61,10 @@ class Stored:
     @property
     def archive(self):
         return STORED / self.release / f"{self.name}.tar.xz"
+
+    @property
+    def midway_archive(self):
+        return STORED / self.release / f"{self.name}-midway.tar.xz"
 
     @property
     def answers(self):
@@ -69,7 +76,9 @@ TASKS = {name: Stored("55f9e6c", name) for name in PLANS}
 LATER_TASKS = {name: Stored("2e47c226", name) for name in PLANS_OF_2E47C226}
 CONSORTIUM = Stored("2e47c226", "consortium")
 TASKS_OF_13704274 = {f"13704274-{name}": Stored("13704274", name) for name in PLANS_OF_13704274}
-CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"))
+TASKS_OF_D8BC4538 = {f"d8bc4538-{name}": Stored("d8bc4538", name) for name in PLANS_OF_D8BC4538}
+WITH_SITE = Stored("d8bc4538", "consortium")
+CONSORTIA = (CONSORTIUM, Stored("13704274", "consortium"), WITH_SITE)
 ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
 
 
@@ -78,9 +87,9 @@ def answers(stored=FIRST):
     return json.loads(stored.answers.read_text("utf-8"))
 
 
-def unpack(folder, stored=FIRST):
+def unpack(folder, stored=FIRST, *, midway=False):
     """Unpack the federation as if it had been made in `folder`, on ports that are ours; return the first."""
-    with tarfile.open(stored.archive) as archive:
+    with tarfile.open(stored.midway_archive if midway else stored.archive) as archive:
         archive.extractall(folder, filter="tar")
     port = founder_port()
     relocate(folder, port, stored)

@@ -7,7 +7,7 @@ import shutil
 import pandas as pd
 import pytest
 import statsmodels.api as sm
-from released.agreement import require_same
+from released.agreement import require_same, require_same_statistics, run
 from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, released, running
 from released.plans import FORECAST, PLANS
 from released.stored_clinics import (
@@ -18,6 +18,8 @@ from released.stored_clinics import (
     PASSPHRASE,
     TASKS,
     TASKS_OF_13704274,
+    TASKS_OF_D8BC4538,
+    WITH_SITE,
     answers,
     relocate,
     spendings,
@@ -129,8 +131,8 @@ EVERY_TASK = [
     pytest.param(
         stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer + IN_CI.get(name, [])
     )
-    for name, stored in (TASKS | TASKS_OF_13704274).items()
-    if stored.name in PLANS  # the others have finished
+    for name, stored in (TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538).items()
+    if stored.name in (*PLANS, "risk-rules")  # the others have finished
 ]
 
 
@@ -151,18 +153,41 @@ def test_every_task_of_a_release_goes_on_beside_nodes_of_that_release(tmp_path, 
         require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
 
 
-def require_upgrades_named(folder, behind):
+@pytest.mark.parametrize("name", [pytest.param("curves", marks=pytest.mark.ci), "clusters"])
+def test_statistics_that_were_stopped_midway_end_as_their_release_ended_them(tmp_path, name):
+    stored = TASKS_OF_D8BC4538[f"d8bc4538-statistics-{name}"]
+    folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
+    unpack(folder, stored, midway=True)
+    assert run("results", "--dir", folder / "south")["state"] != "finished"
+    with running(folder) as clinics:
+        for member in NAMES:
+            clinics.start(member, TODAY if member in NAMES[:2] else program)
+        for node in clinics.nodes.values():
+            node.expect(lambda line: line["event"] == "converged", ROUND_SECONDS)
+        audited(clinics)
+    require_same_statistics(run("results", "--dir", folder / "south"), answers(stored)["south"]["results"])
+    assert program("audit", "verify", folder / "bundle.zip")["passed"]
+    assert refusal(folder / "bundle.zip", TrustInputs()) is None
+
+
+def require_upgrades_named(folder, behind, their_version):
     east = "--dir", folder / "east"
-    versions = {name: "0.1.0" if name in behind else VERSION for name in NAMES}
+    versions = {name: their_version if name in behind else VERSION for name in NAMES}
     assert TODAY("status", *east)["versions"] == versions
     proposed = TODAY("study", "propose", "again", "--from", FINISHED, "--purpose", "Once more", *east)
-    assert proposed["detail"].startswith(
-        f"{', '.join(behind)} must upgrade to ledgerfed 0.2.0 to take part; "
-    )
+    if their_version != VERSION:  # members tell each other apart only by their versions
+        assert proposed["detail"].startswith(f"{', '.join(behind)} must upgrade to ledgerfed ")
 
 
-@pytest.mark.parametrize("host", [pytest.param("today", marks=pytest.mark.ci), "released"])
-@pytest.mark.parametrize("stored", CONSORTIA, ids=str)
+@pytest.mark.parametrize(
+    ("stored", "host"),
+    [
+        *((stored, "today") for stored in CONSORTIA[:-2]),
+        *(pytest.param(stored, "today", marks=pytest.mark.ci) for stored in CONSORTIA[-2:]),
+        *((stored, "released") for stored in CONSORTIA),
+    ],
+    ids=str,
+)
 def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_release(tmp_path, stored, host):
     folder, program = tmp_path / "clinics", released(stored.release, tmp_path / "program")
     first_two = (TODAY, program) if host == "today" else (program, TODAY)
@@ -177,7 +202,8 @@ def test_a_stored_consortium_ends_and_starts_its_studies_beside_nodes_of_its_rel
             version("study", "approve", WAITING, table, "--yes", "--dir", folder / name)
         for name in NAMES:
             hear(clinics, name, "certified", WAITING, round=2)
-        require_upgrades_named(folder, [NAMES[host == "today"], "west"])
+        their_version = "0.2.0" if stored == WITH_SITE else "0.1.0"
+        require_upgrades_named(folder, [NAMES[host == "today"], "west"], their_version)
         for study in (FINISHED, RUNNING):
             first_two[0]("study", "close", study, "-o", tmp_path / f"{study}.zip", "--dir", folder / FOUNDER)
     for study in (FINISHED, RUNNING):

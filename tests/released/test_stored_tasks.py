@@ -5,9 +5,16 @@ from __future__ import annotations
 import hashlib
 import json
 import shutil
+from unittest.mock import ANY
 
 import pytest
-from released.agreement import require_same, require_same_audit, require_same_forecast, run
+from released.agreement import (
+    require_same,
+    require_same_audit,
+    require_same_forecast,
+    require_same_statistics,
+    run,
+)
 from released.clinics import TODAY
 from released.plans import FOUNDER, NAMES
 from released.stored_clinics import (
@@ -16,6 +23,7 @@ from released.stored_clinics import (
     PASSPHRASE,
     TASKS,
     TASKS_OF_13704274,
+    TASKS_OF_D8BC4538,
     answers,
     exported,
     questions,
@@ -46,7 +54,7 @@ REWORDED = (
 """A note as releases had it, and as it is today."""
 
 
-EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274
+EVERY = TASKS | LATER_TASKS | TASKS_OF_13704274 | TASKS_OF_D8BC4538
 
 
 def each(*quick, others=pytest.mark.ci):
@@ -62,12 +70,24 @@ def port(tmp_path, stored):
     return unpack(tmp_path, stored)
 
 
-def require_member(folder, stored, name):
+def ignore_withheld_terms(coefficients):
+    """A backup lacks the round's updates, which tell the masked and the separating terms; a note says so."""
+    for row, reason in enumerate(coefficients["withheld"]):
+        if reason in ("masked", "separation"):
+            for column in ("std_error", "odds_ratio", "lower", "upper", "withheld"):
+                coefficients[column][row] = ANY
+
+
+def require_member(folder, stored, name, *, is_restored=False):
     said = answers(stored)[name]
+    if is_restored and stored.name == "risk-rules":
+        ignore_withheld_terms(said["model"]["coefficients"])
     for what, words in questions(stored.plan, name, folder).items():
         found = run(*words)
         if what == "forecast":
             require_same_forecast(found, said[what])
+        elif what == "results" and stored.release == "d8bc4538":
+            require_same_statistics(found, said[what])
         elif what == "status":  # the rest depends on the day, and on what is watched today
             lasting = ("federation", "contract", "privacy", "task")
             require_same(found, {key: said[what][key] for key in lasting})
@@ -76,7 +96,7 @@ def require_member(folder, stored, name):
             require_same(found, {k: v for k, v in said[what].items() if k != "notes"}, FITTED, what)
 
 
-@each(*TASKS, "statistics-sums")
+@each(*TASKS, "statistics-sums", "d8bc4538-statistics-clusters")
 def test_the_bundle_verifies_in_both_verifiers_with_the_rounds_of_its_release(tmp_path, stored, port):
     bundle, said = tmp_path / "bundle.zip", answers(stored)["verify"]
     genesis = read_federation_file(tmp_path / "west" / FOUNDED).genesis_transcript
@@ -86,7 +106,15 @@ def test_the_bundle_verifies_in_both_verifiers_with_the_rounds_of_its_release(tm
     assert refusal(bundle, TrustInputs(genesis_transcript=genesis, block_hash=block)) is None
 
 
-@each("forecast", "risk", "network", "statistics-sums", "risk-descent", "flower-app")
+@each(
+    "forecast",
+    "risk",
+    "network",
+    "statistics-sums",
+    "risk-descent",
+    "flower-app",
+    "d8bc4538-statistics-curves",
+)
 def test_a_directory_gives_the_results_of_its_release(tmp_path, stored, port):
     require_member(tmp_path, stored, "south")
     standing = run("status", "--dir", tmp_path / "south")["standing"]
@@ -127,6 +155,14 @@ def test_member_and_auditor_export_the_weights_of_its_release(tmp_path, stored, 
     assert hashlib.sha256(audited.read_bytes()).hexdigest() == said[-1]
 
 
+@pytest.mark.parametrize("stored", [TASKS_OF_D8BC4538["d8bc4538-risk-rules"]], ids=str)
+def test_a_risk_model_with_rules_is_exported_as_by_its_release(tmp_path, stored, port):
+    said, export = answers(stored)["export"], tmp_path / "model.json"
+    assert said["version"] == 4
+    run("models", "--export", export, "--dir", tmp_path / "south")
+    require_same(json.loads(export.read_text()), said)
+
+
 @each("network", "statistics", others=pytest.mark.slow)
 @pytest.mark.parametrize("name", BACKED_UP)
 def test_a_backup_is_restored_whole(tmp_path, stored, port, name):
@@ -142,7 +178,7 @@ def test_a_backup_is_restored_whole(tmp_path, stored, port, name):
     with open_store(home) as store:
         assert store.journal.restored(3).with_chain == (name == FOUNDER)
     relocate(tmp_path, port, stored)
-    require_member(tmp_path, stored, name)
+    require_member(tmp_path, stored, name, is_restored=True)
 
 
 @pytest.mark.parametrize("stored", [TASKS["network"]], ids=str)

@@ -1,6 +1,6 @@
 """The scenarios that pin exit codes and HTTP status codes, by which scripts tell one failure from another.
 
-The rules of `scenarios` hold here too.
+Add command lines and requests freely, but change none that a snapshot holds.
 """
 
 from __future__ import annotations

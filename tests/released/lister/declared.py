@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
 
 from ledgerfed_api.application import bare_app
@@ -25,8 +26,7 @@ def declared_facts(scratch: Path, released: Facts | None = None) -> Facts:
         names, errors, keys = (subjects(released, kind) for kind in ("python", "exit", "setting"))
         site_keys, modules = subjects(released, "site"), subjects(released, "experiment")
     return {
-        **command_facts(),
-        **route_facts(bare_app()),
+        **_commands_and_routes(),
         **problem_facts(),
         **server_variables(),
         **python_facts(names),
@@ -36,3 +36,9 @@ def declared_facts(scratch: Path, released: Facts | None = None) -> Facts:
         **site_facts(scratch, site_keys),
         **experiment_facts(modules),
     }
+
+
+@cache
+def _commands_and_routes() -> Facts:
+    """They take seconds to list, and are the same whichever release they are compared with."""
+    return command_facts() | route_facts(bare_app())

@@ -1,0 +1,104 @@
+"""A site of d8bc4538 keeps its data sets, people's keys, draft, remembered mapping and record."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+from fastapi.testclient import TestClient
+from ledgerfed_api import Settings, create_app
+from released.agreement import require_same, run
+from released.clinics import TODAY, running
+from released.plans import FOUNDER
+from released.stored_clinics import PASSPHRASE, WITH_SITE, answers, relocate, unpack
+from released.stored_consortium import WAITING, hear
+from released.stored_site import DRAFT, SITE, bearer, page_client
+from support.harness.ports import reserved_port
+
+pytestmark = pytest.mark.integration
+
+KEYS = answers(WITH_SITE)["keys"]
+DRAFT_PATH = f"/v1/drafts/{DRAFT['name']}"
+
+
+@pytest.fixture(scope="module", params=["directory", pytest.param("backup", marks=pytest.mark.ci)])
+def custodian(request, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("site")
+    port = unpack(folder, WITH_SITE)
+    if request.param == "backup":
+        shutil.rmtree(folder / SITE)
+        (folder / "passphrase").write_text(PASSPHRASE)
+        lock = "--passphrase-file", folder / "passphrase"
+        run("restore", folder / f"{SITE}.backup", "--dir", folder / SITE, *lock)
+        relocate(folder, port, WITH_SITE)
+    app = create_app(Settings(workspace=folder / SITE))
+    with TestClient(app, "http://127.0.0.1", headers=bearer(KEYS["custodian"])) as client:
+        yield client
+
+
+def served_by_release(path):
+    return answers(WITH_SITE)["served"][path]
+
+
+def test_the_data_sets_have_their_columns(custodian):
+    for path in ("/v1/datasets", "/v1/datasets/coded"):
+        require_same(custodian.get(path).json(), served_by_release(path))
+
+
+@pytest.mark.parametrize(
+    ("holder", "statuses"),
+    [
+        ("service", [200, 403, 403]),
+        ("reader", [200, 403, 403]),
+        ("researcher", [200, 200, 403]),
+        ("custodian", [200, 200, 200]),
+    ],
+)
+def test_a_key_keeps_its_role(custodian, holder, statuses):
+    paths = ("/v1/studies", "/v1/drafts", "/v1/record")
+    assert [custodian.get(path, headers=bearer(KEYS[holder])).status_code for path in paths] == statuses
+
+
+def test_the_draft_still_waits(custodian):
+    (draft,) = served_by_release("/v1/drafts")["items"]
+    del draft["digest"]  # it is not stored, and a client reads it just before it signs
+    require_same(custodian.get("/v1/drafts").json()["items"], [draft])
+
+
+def test_the_data_set_fits_the_draft_only_by_its_remembered_mapping(custodian):
+    remembered = custodian.post(f"{DRAFT_PATH}/check", json={}).json()
+    unmapped = custodian.post(f"{DRAFT_PATH}/check", json={"mapping": []}).json()
+    assert (remembered["fits"], unmapped["fits"]) == (True, False), remembered
+
+
+def test_the_record_has_its_entries(custodian):
+    stored = served_by_release("/v1/record")["items"]
+    assert {"approve", "download"} <= {entry["action"] for entry in stored}
+    oldest = custodian.get("/v1/record").json()["items"][-len(stored) :]
+    require_same(oldest, stored)
+
+
+def test_a_new_entry_is_appended_to_the_record(tmp_path):
+    unpack(tmp_path, WITH_SITE)
+    record = tmp_path / SITE / "record.jsonl"
+    before = record.read_text().splitlines()
+    run("study", "close", WAITING, "--dir", tmp_path / SITE)
+    after = record.read_text().splitlines()
+    assert after[: len(before)] == before
+    assert WAITING in after[len(before)]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_the_custodian_signs_the_stored_draft(tmp_path):
+    unpack(tmp_path, WITH_SITE)
+    port = reserved_port()
+    with running(tmp_path) as clinics, page_client(port, KEYS["custodian"]) as client:
+        clinics.start(FOUNDER, TODAY)
+        clinics.start(SITE, TODAY, "--page-port", port)
+        clinics.await_started()
+        consent = {"draft": DRAFT["name"], "digest": client.get(DRAFT_PATH).json()["digest"]}
+        signed = client.post("/v1/studies", json=consent)
+        assert signed.is_success, signed.text
+        hear(clinics, FOUNDER, "proposed", DRAFT["name"])
+        assert client.get("/v1/drafts").json()["items"] == []
