@@ -11,7 +11,6 @@ from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
 from ledgerfed import limits
 from ledgerfed.data.tables.consistent_read import read_once
-from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import InvalidValueError, NotFoundError, shown_url, without_secrets
 
 _REMEDY: Final = {"postgresql": "; pip install 'psycopg[binary]'"}
@@ -37,7 +36,9 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
         NotFoundError: there is no such SQLite file.
         InvalidValueError: the URL or the query is wrong, or the database does not answer.
     """
-    return read_once(Source(url, query=query).resolved(), lambda: _ask_database(url, query))
+    files = sqlite_files(url)
+    database = files[0].resolve() if files else url
+    return read_once((database, query), lambda: _ask_database(url, query))
 
 
 def _ask_database(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any]]]:
