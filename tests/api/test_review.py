@@ -128,6 +128,8 @@ def office(tmp_path):
 
 
 @pytest.mark.parametrize("control", ["min_cell = 0", "min_cell = 4", "min_cell = 0\nround_to = 1"])
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_weakened_redaction_is_said_first(office, control):
     office.be_asked(plan=f"{control}\n{PLAN}")
     first, *others = office.check()["brief"]
@@ -168,14 +170,16 @@ def test_half_a_character_is_not_saved_in_a_draft(office):
 KINDS = [
     ("statistics", "file"),
     ("statistics", "database"),
-    *(
-        pytest.param(*kind, marks=pytest.mark.ci)
-        for kind in (("risk", "file"), ("risk", "tables"), ("forecast", "file"), ("forecast", "database"))
-    ),
+    ("risk", "file"),
+    ("risk", "tables"),
+    ("forecast", "file"),
+    ("forecast", "database"),
 ]
 
 
 @pytest.mark.parametrize(("task", "data"), KINDS)
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_rows_that_change_after_the_check_are_not_approved(office, task, data):
     office.be_asked(task=task)
     office.write(ROWS[task]())
@@ -190,6 +194,8 @@ def test_rows_that_change_after_the_check_are_not_approved(office, task, data):
 
 
 @pytest.mark.parametrize(("task", "data"), KINDS)
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_proposer_reads_what_partners_read_and_signs_only_that(office, task, data):
     office.write(ROWS[task]())
     digest = office.draft(task, data=data)
@@ -322,6 +328,8 @@ def test_accepting_an_exposure_takes_no_new_rows(office):
         ("weeks = {keep = [3, 4]}", {}, [3, 4]),
     ],
 )
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_mapping_adds_to_the_settings_of_it(office, declared, given, used):
     office.be_asked()
     office.declare(declared)
@@ -345,6 +353,8 @@ def test_the_page_shows_the_settings_of_it_and_chooses_their_column(office):
 
 
 @pytest.mark.parametrize("is_of_0_2_0", [False, True])
+@pytest.mark.slow_after_first
+@pytest.mark.ci
 def test_a_mapping_is_asked_again_for_another_unit_or_other_levels(office, is_of_0_2_0):
     office.be_asked()
     mapping = [IN_WEEKS | {"factor": 7, "missing": [999]}, ARM | {"codes": {"a": "b", "b": "a"}}]
