@@ -76,7 +76,7 @@ class Sites:
             assert browser.execute_script("return document.documentElement.scrollWidth") <= width, name
             if kept := os.environ.get("SCREENSHOTS"):
                 height = browser.execute_script("return document.body.scrollHeight")
-                browser.as_wide_as(width, min(height, 2600 if width < 400 else 1500))
+                browser.as_wide_as(width, min(height, 2600 if width < 400 else 1560))
                 browser.save_screenshot(f"{kept}/{name}-{width}.png")
         assert browser.obstacles() == [], name
 
