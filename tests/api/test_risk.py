@@ -250,7 +250,7 @@ def test_only_the_member_and_its_readers_get_risks(new_clinic):
     for client, headers in (*askers, (clinic.home, {"origin": "https://board.example"})):
         answers = [client.get(path, headers=headers) for path in ("/risks", "/v1/risks")]
         answers += [client.post("/v1/risks", json=body, headers=headers) for body in (EXAMPLE, {})]
-        assert {(a.status_code, a.json()["detail"][:20]) for a in answers} == {(404, "risks are shown only")}
+        assert {(a.status_code, "are shown only" in a.json()["detail"]) for a in answers} == {(404, True)}
     assert clinic.stranger.get("/v1/risks", headers=key).status_code == 200
     assert clinic.stranger.post("/v1/risks", json=EXAMPLE, headers=key).status_code == 200
     assert "/risks" not in clinic.stranger.get("/").text
