@@ -3219,6 +3219,8 @@ class Regressed:
         while (found := self.inverted(matrix, self.bins + self.d))[1] in slopes:
             self.dropped[found[1] - self.bins] = "aliased"
         self.inverse, failed = found
+        if not self.t:
+            self.first_inverse = self.inverse
         if failed is None and slopes and len(self.dropped) == len(slopes):
             failed = slopes[0]
         if failed is not None:
@@ -3304,6 +3306,7 @@ class Regressed:
             found = yield from Closing(self).steps()
             found["influence"] = [*map(str, self.context + self.influence())]
             yield from self.open_cross()
+            yield from self.open_leverage()
         self.table.update({"covariance": self.covariance()} | found)
 
     def open_cross(self):
@@ -3323,7 +3326,8 @@ class Regressed:
             counts = [spread("count", t + of_events)]
             if step == "patients" and of_events:
                 counts.append(spread("count", of_events))
-            found, *others = yield from self.ask(step, counts, shifted(cuts + [j * FINE for j in terms]))
+            whole = [*terms, self.plan["min_cell"]] if step == "patients" else terms
+            found, *others = yield from self.ask(step, counts, shifted(cuts + [j * FINE for j in whole]))
             is_binary = binary[s] and self.family != "cox"
             self.table["cross"] = {
                 "terms": terms,
@@ -3361,15 +3365,27 @@ class Regressed:
         numeric = [j for j, term in enumerate(self.terms) if not term["is_indicator"]]
         if not (numeric and self.analysis.get("narrows_ranges")):
             return
-        (counts,) = yield from self.ask("ranges", [("count", 16 * len(numeric), isqrt(len(numeric)) + 1)])
-        self.terms = [*self.terms]
-        for j, rows in zip(numeric, chunks(counts, 16), strict=True):
-            h = min((k for k in range(16) if rows[k]), default=0)
-            low, high = int(self.terms[j]["low"]), int(self.terms[j]["high"])
-            a = sorted((low, 0, high))[1]
-            r = (max(high - a, a - low) + 2**h - 1) // 2**h
-            self.terms[j] = self.terms[j] | {"low": max(low, a - r), "high": min(high, a + r)}
-            self.context.append(h)
+        self.terms, context = [*self.terms], self.context
+        for _ in range(3):
+            (counts,) = yield from self.ask("ranges", [("count", 32 * len(numeric), isqrt(len(numeric)) + 1)])
+            before = {j: length_of(self.terms[j]) for j in numeric}
+            for j, rows in zip(numeric, chunks(counts, 32), strict=True):
+                filled = [k for k in range(32) if rows[k]] or [0, 31]
+                low = int(self.terms[j]["low"]) + before[j] * min(filled) // 32
+                high = int(self.terms[j]["high"]) - before[j] * (31 - max(filled)) // 32
+                self.terms[j] = self.terms[j] | {"low": low, "high": high}
+            self.context = context + [self.terms[j][end] for j in numeric for end in ("low", "high")]
+            if all(4 * length_of(self.terms[j]) > before[j] for j in numeric):
+                break
+
+    def open_leverage(self):
+        slopes, d = self.terms[self.has_intercept :], self.d
+        if self.rules < 10 or not self.has_cross or self.family not in ("gaussian", "poisson"):
+            return
+        if len(slopes) > 1 and not all(term["is_indicator"] for term in slopes):
+            numbers = self.scaled(x for j in range(d) for x in line_of(self.first_inverse, j, d))
+            (members,) = yield from self.ask("leverage", [spread("count", d)], shifted(numbers))
+            self.table["of_one_patient"] = [j for j in range(d) if members[j]]
 
     def written_theta(self):
         """Return the coefficients for the ranges as the plan has them."""

@@ -508,6 +508,15 @@ class AnalysisPlan(Sparse, Document):
             for name in table.columns
         ]
 
+    def checks_leverage(self, fit: Regression) -> bool:
+        """Return whether a fit looks for patients whose outcome its terms give back together.
+
+        In a logistic model such terms are separated, and cross counts guard indicators.
+        """
+        has_numbers = len(fit.slopes) > 1 and not all(term.is_indicator for term in fit.slopes)
+        is_guarded = self.rule_set.guards_leverage and self.min_cell > 1
+        return is_guarded and has_numbers and fit.family in (GAUSSIAN, POISSON)
+
     def baselines(self, fit: Regression) -> int:
         """Return the groups of a Cox model's life table: its strata if the baseline is common, and else 1."""
         return prod(map(self.groups, fit.methods.strata)) if fit.methods.baseline == COMMON else 1

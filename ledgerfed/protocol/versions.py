@@ -122,6 +122,7 @@ class Rules:
     - `tests_splines_jointly`: a spline has one test of proportional hazards; otherwise one for each piece;
     - `guards_shapes`: a model counts the rows that fix a spline, a polynomial or one level's slope;
       otherwise a release redacts every spline;
+    - `guards_leverage`: a linear or Poisson model finds the terms that give one patient's outcome back;
     - `counts_patients_by_outcome`: with a `cluster_col`, cross counts take a patient's event from any row;
       otherwise from one arbitrary row;
     - `counts_distinct_values`: Table 1 finds out whether a number has at most three values; otherwise a
@@ -154,6 +155,7 @@ class Rules:
     narrows_ranges: bool = False
     tests_splines_jointly: bool = False
     guards_shapes: bool = False
+    guards_leverage: bool = False
     counts_patients_by_outcome: bool = False
     counts_distinct_values: bool = False
 
@@ -206,6 +208,7 @@ RULES_10: Final = replace(
     narrows_ranges=True,
     tests_splines_jointly=True,
     guards_shapes=True,
+    guards_leverage=True,
     counts_patients_by_outcome=True,
     counts_distinct_values=True,
 )

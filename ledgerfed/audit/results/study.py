@@ -27,7 +27,7 @@ from ledgerfed.audit.results import (
 )
 from ledgerfed.audit.results.study_curves import LogRank
 from ledgerfed.audit.results.study_differences import with_differences
-from ledgerfed.audit.results.study_guards import redacted_terms, why_redacted, why_withheld
+from ledgerfed.audit.results.study_guards import redacted_terms, why_curve_is_redacted, why_withheld
 from ledgerfed.audit.results.study_incidence import as_estimated
 from ledgerfed.audit.results.study_parts import Part, flow_of
 from ledgerfed.audit.results.study_words import Row, problem_of
@@ -211,8 +211,9 @@ def shown_table(
     if why := why_withheld(analysis, table, plan):
         notes = (*notes, f"a release withholds this model, because {why}")
     elif small := sorted(redacted_terms(analysis, table, plan) - {*blank}):
+        why = why_curve_is_redacted(analysis, table, plan) or "a cell has too few rows or none"
         named = ", ".join(analysis.terms[term].name for term in small)
-        notes = (*notes, f"a release redacts {named}, since {why_redacted(analysis, table, plan)}")
+        notes = (*notes, f"a release redacts {named}, since {why}")
     parts = (
         *shown.parts,
         *study_methods.parts(analysis, table),

@@ -9,6 +9,7 @@ A model, like its propensity model, needs `min_cell` rows:
 - if all terms are binary, among the events of each such cell, and for a binary outcome among the others too;
 - in each guard that fixes a spline, a polynomial or a level's slope. Rules 9 have none, and so no spline.
 
+Terms that rest on a patient with a leverage near 1 are redacted too.
 A rough fit is withheld, since an empty cell of a numeric term can end so.
 A plan of rules 8 has no cross counts. Its model is withheld where it is known to need them.
 
@@ -48,9 +49,10 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
         and fit.slopes
         and len(redacted_terms(fit, table, plan)) == len(fit.terms)
     ):
-        if lacks_spline_guards(fit, plan) or _small_shapes(fit, table, plan.min_cell):
-            return why_redacted(fit, table, plan)
-        return f"each term has a cell with fewer rows or events than min_cell = {plan.min_cell}; merge levels"
+        of_cells = (
+            f"each term has a cell with fewer rows or events than min_cell = {plan.min_cell}; merge levels"
+        )
+        return why_curve_is_redacted(fit, table, plan) or of_cells
     if table["status"] == ROUGH:
         return f"a cell without events can be why {table['about']} has not converged; drop that term"
     if not plan.rule_set.counts_cross_cells and _lacks_counts(fit, table, plan.min_cell):
@@ -71,13 +73,15 @@ def cells_by_arm(propensity: Table) -> dict[int, list[int]]:
     }
 
 
-def why_redacted(fit: Regression, table: Table, plan: AnalysisPlan) -> str:
-    """Return the reason for a fit that has `redacted_terms`."""
+def why_curve_is_redacted(fit: Regression, table: Table, plan: AnalysisPlan) -> str | None:
+    """Return why numeric terms are among the `redacted_terms`; None if only a small cell is the cause."""
     if lacks_spline_guards(fit, plan):
         return UNGUARDED_SPLINE
     for shape in _small_shapes(fit, table, plan.min_cell):
         return f"there are fewer {fit.guards[shape.guard]} than min_cell = {plan.min_cell}; {_SIMPLER}"
-    return "a cell has too few rows or none"
+    if table.get("of_one_patient"):
+        return "the fit gives one patient's outcome back; cap an extreme value, or use fewer terms"
+    return None
 
 
 def lacks_spline_guards(fit: Regression, plan: AnalysisPlan) -> bool:
@@ -112,6 +116,10 @@ def redacted_terms(fit: Regression, table: Table, plan: AnalysisPlan) -> set[int
     if "cross" in table:
         found |= _in_small_cells(fit, table, plan.min_cell)
     found |= {term for shape in _small_shapes(fit, table, plan.min_cell) for term in shape.terms}
+    found.update(table.get("of_one_patient", ()))
+    for spline in fit.splines:
+        if not found.isdisjoint(spline.terms):  # the other pieces would pass for the curve
+            found.update(spline.terms)
     if lacks_spline_guards(fit, plan):
         found |= fit.spline_terms
     return found | {0} if found and fit.has_intercept else found

@@ -188,11 +188,13 @@ def _on_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -> 
     if rule.step == 1:
         return
     redacted = f"Counts of 1 to {rule.step} are redacted, and a" if rule.hides(1) else "A"
-    of_tests = "" if analysis.is_adjusted else ". Log-rank tests and medians are of the exact counts"
+    of_tests = (
+        "" if analysis.is_adjusted else ". Log-rank tests and medians are of unrounded counts in short bins"
+    )
     yield (
         f"each group's size, and its events and censored up to each time, are rounded to the middle of steps "
         f"of {rule.step}, and {estimate_name(analysis)} follows from these. {redacted} curve ends where "
-        f"fewer than {rule.fewest_at_risk} are at risk{of_tests}"
+        f"fewer than {rule.fewest_at_risk} seem to be at risk{of_tests}"
     )
     anywhere, early = (
         ", ".join(

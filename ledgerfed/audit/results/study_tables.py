@@ -141,6 +141,7 @@ def curve_of(label: str, rows: Sequence[Mapping[str, Any]], name: str, *, has_st
     """Return the curve of the estimate `name` from time 0 on; 0 and 1 stand for the ends of their interval.
 
     Without steps it joins the bins' ends: in the long bins of earlier plans, a step would overstate survival.
+    A curve whose first steps are redacted begins after them, since a level line would say that it has none.
     """
     known, first = (
         [row for row in rows if row[name] is not None and row["at_risk"]],
@@ -151,6 +152,9 @@ def curve_of(label: str, rows: Sequence[Mapping[str, Any]], name: str, *, has_st
         [first, *(row[name] if row[key] is None else row[key] for row in known)]
         for key in (name, "lower", "upper")
     ]
+    if redacted := [row["time"] for row in rows if row[name] is None and row["time"] < times[-1]]:
+        start = sum(time < redacted[-1] for time in times)
+        times, values = times[start:], [own[start:] for own in values]
     if not has_steps:
         return Curve(label, times, *values)
     return Curve(label, _twice(times)[1:], *(_twice(own)[:-1] for own in values))

@@ -157,7 +157,13 @@ def labels_of(shown: Shown, *, short: bool = False) -> dict[str, str]:
     if not isinstance(shown.analysis, Regression) or shown.plan is None:
         return {}
     terms = [term.name for term in shown.analysis.terms]
-    return term_labels(terms, shown.plan.variables, short=short, references=shown.references)
+    labels = term_labels(terms, shown.plan.variables, short=short, references=shown.references)
+    for spline in shown.analysis.splines:  # a forest plot has such a term without its interaction
+        linear = terms[spline.terms[0]]
+        for term in terms:
+            if f"{term}:{linear}" in terms or f"{linear}:{term}" in terms:
+                labels[term] = f"{labels.get(term, term)}, at {spline.column} = 0"
+    return labels
 
 
 def _cell(name: str, row: Record) -> str:

@@ -131,6 +131,12 @@ def on_aliased(fit: Regression) -> str:
         "constant" if fit.has_intercept or fit.methods.baseline == COMMON else "constant within each member"
     )
     shared = 'baseline="common"' if fit.family == COX else 'site_effects="random"'
+    if fit.narrows_ranges:
+        return (
+            f"is {constant}, or too nearly collinear with the terms before it; drop it, subtract a usual "
+            "value before you take powers, or give a skewed column's spline its logarithm or fewer knots"
+            + (f". To compare sites, use {shared}" if "member" in constant else "")
+        )
     return (
         f"is {constant}, or collinear with the terms before it; drop it, or narrow its "
         "range if that is far too wide" + f". To compare sites, use {shared}" * ("member" in constant)

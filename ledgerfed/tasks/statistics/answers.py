@@ -110,33 +110,33 @@ class SiteAnswers:
         return self._cases[index]
 
     def _model(self, ask: Ask, fit: Curves | Regression, numbers: Iterator[int]) -> SiteModel:
-        """Return the model of an ask, and take propensity, life table and halvings from its numbers."""
+        """Return the model of an ask, and take propensity, life table and ranges from its numbers."""
         if isinstance(fit, Curves):
             if fit.propensity is None:
                 raise InvalidValueError(
                     f"the analysis {fit.name!r} has no step {ask.step!r}; upgrade ledgerfed"
                 )
             return SiteModel(
-                fit.propensity, self.curve_rows(fit).treatment, halvings=_halvings(fit.propensity, numbers)
+                fit.propensity, self.curve_rows(fit).treatment, ranges=_ranges(fit.propensity, numbers)
             )
         cases = self.cases(ask.analysis, fit)
         if ask.step.startswith(PROPENSITY) and fit.propensity is not None and cases.treatment is not None:
-            return SiteModel(fit.propensity, cases.treatment, halvings=_halvings(fit.propensity, numbers))
+            return SiteModel(fit.propensity, cases.treatment, ranges=_ranges(fit.propensity, numbers))
         theta = [*islice(numbers, 0 if fit.propensity is None else len(fit.propensity.terms))]
         cells = cells_from_numbers(numbers, self._plan.baselines(fit)) if fit.methods.needs_life_table else []
         blocks = blocks_with_events(cells)
         hazard = [*islice(numbers, 2 * blocks * (fit.methods.baseline == COMMON and fit.is_weighted))]
-        halvings = _halvings(fit, numbers)
-        if self._models.get(ask.analysis, (None,))[0] != (theta, cells, hazard, halvings):
+        ranges = _ranges(fit, numbers)
+        if self._models.get(ask.analysis, (None,))[0] != (theta, cells, hazard, ranges):
             weighted = cases.weighted(_reals(iter(theta)), fit.methods.estimand) if theta else cases
-            model = SiteModel(fit, weighted, PooledTimes(cells, hazard) if cells else None, halvings)
-            self._models[ask.analysis] = (theta, cells, hazard, halvings), model
+            model = SiteModel(fit, weighted, PooledTimes(cells, hazard) if cells else None, ranges)
+            self._models[ask.analysis] = (theta, cells, hazard, ranges), model
         return self._models[ask.analysis][1]
 
 
-def _halvings(fit: Regression, numbers: Iterator[int]) -> list[int]:
-    """Return the halvings of the ranges; an ask before they are known has no numbers left."""
-    return [*islice(numbers, len(narrowable_terms(fit)))]
+def _ranges(fit: Regression, numbers: Iterator[int]) -> list[int]:
+    """Return the ends of the narrowed ranges; an ask before they are known has no numbers left."""
+    return [*islice(numbers, 2 * len(narrowable_terms(fit)))]
 
 
 def _reals(numbers: Iterator[int]) -> Floats:

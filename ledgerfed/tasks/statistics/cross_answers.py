@@ -1,14 +1,14 @@
 """A site's part in the cross counts of a model (`consensus.totals.statistics.cross_counts`).
 
-Rows count without their weights, and only one of each patient. An interaction is the product of its factors,
-each as 0 or 1.
+Rows count without their weights, and a patient does not fill a small cell twice. An interaction is the
+product of its factors, each as 0 or 1.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 import numpy as np
@@ -43,27 +43,37 @@ def cross_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> 
 def patient_sums(model: SiteModel, numbers: Floats, asked: Sequence[Quantity]) -> Sums:
     """Return the patients in each pair of terms: all, those with an event, and those with another row.
 
-    Each of the three has at most one row of a patient, so that no cell has fewer patients than its count.
+    No cell reaches `min_cell`, the last of the `numbers`, unless it has so many different patients.
     """
     every_row = np.arange(len(model.cases))
-    binary, is_event = _binary_terms(model, numbers, every_row)
+    binary, is_event = _binary_terms(model, numbers[:-1], every_row)
     patients = every_row if model.cases.patient is None else model.cases.patient
     patterns, pattern_of_row = np.unique(binary, axis=0, return_inverse=True)
 
     def count_pairs(chosen: Booleans) -> list[float]:
-        counts = _assign_patients(patients[chosen], pattern_of_row.ravel()[chosen], len(patterns))
+        counts = _assign_patients(
+            patients[chosen], pattern_of_row.ravel()[chosen], len(patterns), int(numbers[-1])
+        )
         return triangle((patterns.T * counts) @ patterns)
 
     sums = count_pairs(every_row >= 0) + count_pairs(is_event), count_pairs(~is_event)
     return [counts[: quantity.size] for counts, quantity in zip(sums, asked, strict=False)]
 
 
-def _assign_patients(patients: NDArray[np.intp], patterns: NDArray[np.intp], size: int) -> list[int]:
-    """Return how many patients count for each of so many patterns; each takes the emptiest of its own."""
+def _assign_patients(
+    patients: NDArray[np.intp], patterns: NDArray[np.intp], size: int, enough: int
+) -> list[int]:
+    """Return how many patients count for each of so many patterns of terms.
+
+    A pattern with `enough` patients has them all. Of the others, each patient takes the emptiest of its own.
+    """
+    pairs = {*zip(patients.tolist(), patterns.tolist(), strict=True)}
+    having = Counter(pattern for _, pattern in pairs)
+    counts = [having[pattern] if having[pattern] >= enough else 0 for pattern in range(size)]
     choices = defaultdict[int, set[int]](set)
-    for patient, pattern in zip(patients.tolist(), patterns.tolist(), strict=True):
-        choices[patient].add(pattern)
-    counts = [0] * size
+    for patient, pattern in pairs:
+        if not counts[pattern]:
+            choices[patient].add(pattern)
     for own in sorted(map(sorted, choices.values()), key=lambda own: (len(own), own)):
         first = len(patients) % len(own)  # or all small sites would fill the same few patterns
         counts[min(own[first:] + own[:first], key=counts.__getitem__)] += 1

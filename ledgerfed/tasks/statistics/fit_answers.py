@@ -19,8 +19,9 @@ from ledgerfed.protocol.totals import Quantity
 from ledgerfed.tasks.statistics.cases import Cases
 from ledgerfed.tasks.statistics.counts import Sums, triangle
 from ledgerfed.tasks.statistics.cross_answers import cross_sums, patient_sums, value_sums
+from ledgerfed.tasks.statistics.leverage import leverage_sums
 from ledgerfed.tasks.statistics.likelihoods import LinearPredictor, is_idle, products
-from ledgerfed.tasks.statistics.narrowed_design import count_by_halvings
+from ledgerfed.tasks.statistics.narrowed_design import count_in_bins
 from ledgerfed.tasks.statistics.random_intercepts import marginal
 from ledgerfed.tasks.statistics.site_model import SiteModel
 
@@ -35,7 +36,7 @@ def _guards(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
 
 def _ranges(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
     del numbers, asked
-    return [count_by_halvings(model.fit, model.cases)]
+    return [count_in_bins(model.fit, model.cases)]
 
 
 def _first(model: SiteModel, numbers: Floats, asked: _Asked) -> Sums:
@@ -202,5 +203,6 @@ FIT_STEPS: Final[Mapping[str, Callable[[SiteModel, Floats, _Asked], Sums]]] = {
     "between": _between,
     "cross": cross_sums,
     "patients": patient_sums,
+    "leverage": leverage_sums,
     "pull": _pull,
 }

@@ -30,13 +30,13 @@ from ledgerfed.tasks.statistics.subdistribution import Subdistribution
 class SiteModel:
     """The model `fit` of the `cases`; `times` are the pooled life table, if it has one.
 
-    Its `slopes` are scaled by their ranges after any `halvings`, and `written_slopes` by those of the plan.
+    Its `slopes` are scaled by any narrowed `ranges`, and `written_slopes` by those of the plan.
     """
 
     def __init__(
-        self, fit: Regression, cases: Cases, times: PooledTimes | None = None, halvings: Sequence[int] = ()
+        self, fit: Regression, cases: Cases, times: PooledTimes | None = None, ranges: Sequence[int] = ()
     ) -> None:
-        self.fit, self.cases, self._pooled = fit, narrow_cases(fit, cases, halvings), times
+        self.fit, self.cases, self._pooled = fit, narrow_cases(fit, cases, ranges), times
         self.slopes = self.cases.design.z[:, fit.has_intercept :]
         self.written_slopes = cases.design.z[:, fit.has_intercept :]
 

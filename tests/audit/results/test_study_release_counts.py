@@ -78,3 +78,17 @@ def test_a_cell_needs_five_patients_whichever_of_their_rows_are_in_it(rare, rows
     assert model(5).release().params.notna().all()
     with pytest.raises(lf.FitError, match="not released"):
         model(4).release()
+
+
+def test_patients_count_at_each_of_their_visits():
+    patient, visit = np.divmod(np.arange(20 * 12), 12)
+    rows = pd.DataFrame(
+        {"id": patient, "site": patient % 3, "visit": visit, "y": np.sin(patient * 12 + visit)}
+    )
+    assert (
+        lf.simulate_statistics(rows, "site", cluster_col="id")
+        .glm("y ~ C(visit)")
+        .release()
+        .params.notna()
+        .all()
+    )

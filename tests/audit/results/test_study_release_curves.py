@@ -76,3 +76,9 @@ def test_there_is_no_estimate_where_one_late_event_could_halve_it():
     public = study_of([(8, 10, EVENT), (90, 99, CENSORED), (1, 100, EVENT), (1, 100, CENSORED)])
     survival = public.kaplan_meier("days", "own", times=[50, 100]).release().at_times.survival
     assert survival.fillna(-1).tolist() == [0.909, -1]
+
+
+def test_a_weighted_curve_is_not_drawn_level_while_its_events_are_redacted():
+    study = study_of([(4, 10, EVENT), (8, 50, EVENT), (60, 100, CENSORED)])
+    [chart] = table_of(study.kaplan_meier("days", "own", weights_col="weight").release()._shown).figures
+    assert (min(chart.curves[0].x), max(chart.curves[0].y) < 1) == (50, True)

@@ -100,7 +100,16 @@ def test_the_golden_sums_have_every_step():
     assert {step for own in steps for step in own} == {
         *("filters", "counts", "values", "life", "split", "hazard", "first", "start", "gradient", "matrix"),
         *("mixed", "closing", "between", "propensity-first", "propensity-gradient", "propensity-matrix"),
-        *("cross", "propensity-cross", "parts", "fates", "ranges", "propensity-ranges", "patients"),
+        *(
+            "cross",
+            "propensity-cross",
+            "parts",
+            "fates",
+            "ranges",
+            "propensity-ranges",
+            "patients",
+            "leverage",
+        ),
     }
     assert any(own.count("closing") > 1 for own in steps)
 

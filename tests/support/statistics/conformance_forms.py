@@ -103,7 +103,8 @@ def _figures(table: AnalysisTable) -> Iterator[Deviation]:
         points = set()
         for row in _records(source):
             value, *ends = _with_interval(row, is_ratio="ratio" in figure.y_title)
-            if value is not None and row.get("column", figure.x_title) == figure.x_title:
+            is_start = figure.of_shares and value == float("survival" in row)
+            if value is not None and not is_start and row.get("column", figure.x_title) == figure.x_title:
                 points.add(
                     (row.get("time", row.get("value")), value, *(value if x is None else x for x in ends))
                 )

@@ -60,6 +60,7 @@ def cross_counts(
     step, sizes = "cross", [size]
     if plan.cluster_col is not None and plan.rule_set.counts_patients_by_outcome:
         step, sizes = "patients", [size, size - pairs]
+        numbers.append(plan.min_cell * ONE)
     quantities = (Quantity(COUNT, count, isqrt(count) + 1) for count in sizes if count)
     counts, *without_event = (yield from search.ask(step, *quantities, at=numbers)).values
     is_binary = fit.family != COX and (response in means or response not in numeric)

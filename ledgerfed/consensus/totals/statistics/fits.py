@@ -9,7 +9,8 @@
 4. It is solved, or climbs to the maximum (`starts`, `newton`). The table names the terms that are not
    estimable. If a reference level has no rows, the next level that has some takes its place.
 5. The sums at the estimate follow (`closing`). The table's `influence` lets each member compute its own pull.
-6. The cells of its two-valued terms are counted, for a release (`cross_counts`).
+6. The cells of its two-valued terms are counted, for a release (`cross_counts`). For the same end, a
+   linear or Poisson model asks which terms rest on a patient with a leverage near 1.
 
 Members work in units that scale each range to [-1, 1], and each weight to at most 1; the table is in the
 user's units. A plan with flags spends a sum on flags before the first matrix, and one on the pulls at the
@@ -257,7 +258,16 @@ class _Fit:
         if isinstance(self.search, MixedSearch):
             self.keys["variances"] = [*map(units.of_outcome, found.theta[len(self.search.analysis.terms) :])]
         yield from self.count_cells()
+        if self.plan.checks_leverage(self.search.analysis):
+            yield from self._check_leverage()
         return found
+
+    def _check_leverage(self) -> Generator[Ask, Reply, None]:
+        """Add the terms that rest on a single patient, for a release."""
+        width = len(self.search.analysis.terms)
+        inverse = self.search.scaled([value for row in self.search.first_inverse for value in row])
+        reply = yield from self.search.ask("leverage", Quantity(COUNT, width, isqrt(width) + 1), at=inverse)
+        self.keys["of_one_patient"] = [term for term, members in enumerate(reply.values[0]) if members]
 
     def count_cells(self) -> Generator[Ask, Reply, None]:
         """Add the cross counts, if it needs them."""

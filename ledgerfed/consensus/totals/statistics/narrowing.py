@@ -2,10 +2,9 @@
 
 The pieces of a spline, powers and products are nearly collinear, and a range ten times too wide makes that of
 a cube a thousand times so. What tells such terms apart would be lost in the rounding of the sums. Rules:
-1. a term's *anchor* is the value of its range that is nearest to 0, and its *reach* the greatest distance
-   from there;
-2. the sum `ranges` counts the rows of each numeric term by how often the reach can be halved and hold them;
-3. the fit goes on with each reach halved as often as all rows allow.
+1. the sum `ranges` counts the rows of each numeric term in equal bins of its range;
+2. each range shrinks to its first and last bin with rows;
+3. that is repeated, a few times at most, while any range has shrunk to a quarter or less.
 
 Internal: it may change in any release.
 """
@@ -24,8 +23,9 @@ from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.analysis_plan import Regression, Term
 from ledgerfed.protocol.totals import COUNT, Ask, Quantity
 
-HALVINGS: Final = 16
-"""A reach is halved fewer times than this, which suffices for the cube of a range 30 times too wide."""
+BINS: Final = 32
+_MOST_SUMS: Final = 3
+"""Enough for the cube of a range that is 30 times too wide."""
 
 
 def narrowable_terms(fit: Regression) -> list[int]:
@@ -36,28 +36,39 @@ def narrowable_terms(fit: Regression) -> list[int]:
 def ranges_quantity(fit: Regression) -> Quantity:
     """Return the quantity of the sum `ranges`, for a fit with such terms."""
     terms = len(narrowable_terms(fit))
-    return Quantity(COUNT, terms * HALVINGS, isqrt(terms) + 1)
-
-
-def narrow_term(term: Term, halvings: int) -> Term:
-    """Return the term with its reach halved so often, rounded up."""
-    anchor = min(max(0, term.low), term.high)
-    reach = -(-max(term.high - anchor, anchor - term.low) >> halvings)
-    return replace(term, low=max(term.low, anchor - reach), high=min(term.high, anchor + reach))
+    return Quantity(COUNT, terms * BINS, isqrt(terms) + 1)
 
 
 def narrow_ranges(search: Search) -> Generator[Ask, Reply, None]:
-    """Give a search the narrower terms, and add their halvings to the context of its asks."""
-    fit = search.analysis
+    """Give a search the narrower terms, and add the ends of their ranges to the context of its asks."""
+    fit, context = search.analysis, search.context
     if not (positions := narrowable_terms(fit)):
         return
-    (counts,) = (yield from search.ask("ranges", ranges_quantity(fit))).values
     terms = [*fit.terms]
-    for at, rows in zip(positions, pieces(counts, HALVINGS), strict=True):
-        halvings = next((times for times, count in enumerate(rows) if count), 0)
-        terms[at] = narrow_term(terms[at], halvings)
-        search.context += (str(halvings),)
+    for _ in range(_MOST_SUMS):
+        (counts,) = (yield from search.ask("ranges", ranges_quantity(fit))).values
+        has_shrunk_much = False
+        for at, rows in zip(positions, pieces(counts, BINS), strict=True):
+            wide, narrow = terms[at], _shrink(terms[at], rows)
+            has_shrunk_much |= 4 * (narrow.high - narrow.low) <= wide.high - wide.low
+            terms[at] = narrow
+        search.context = (
+            *context,
+            *(str(end) for at in positions for end in (terms[at].low, terms[at].high)),
+        )
+        if not has_shrunk_much:
+            break
     search.analysis = replace(fit, terms=tuple(terms))
+
+
+def _shrink(term: Term, rows: Sequence[int]) -> Term:
+    filled, span = [at for at, count in enumerate(rows) if count], term.high - term.low
+    if not filled:
+        return term
+    empty_below, empty_above = filled[0], BINS - 1 - filled[-1]
+    return replace(
+        term, low=term.low + span * empty_below // BINS, high=term.high - span * empty_above // BINS
+    )
 
 
 def in_written_ranges(theta: Vector, narrow: Sequence[Term], written: Sequence[Term]) -> list[int]:

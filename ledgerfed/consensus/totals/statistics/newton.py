@@ -97,6 +97,7 @@ class Search:
     scale: int = ONE
     members: int = 1
     resolution: int = 0
+    first_inverse: Matrix = ()
     dropped: dict[int, str] = field(default_factory=dict)
 
     @property
@@ -121,7 +122,10 @@ class Search:
         return inverse_without(matrix, [self.nuisance + term for term in self.dropped], self.floor())
 
     def drop_aliased(self, matrix: Matrix) -> int | None:
-        """Drop the slopes that the first matrix cannot fit; return a coefficient that ends the fit."""
+        """Drop the slopes that the first matrix cannot fit; return a coefficient that ends the fit.
+
+        The inverse without them stays as `first_inverse`.
+        """
         slopes = range(self.analysis.has_intercept, len(self.analysis.terms))
         for term in slopes if self.may_drop else ():
             if matrix[self.nuisance + term][self.nuisance + term] <= self.floor().least:
@@ -130,6 +134,7 @@ class Search:
             if not self.may_drop or explained - self.nuisance not in slopes:
                 return explained
             self.dropped[explained - self.nuisance] = ALIASED
+        self.first_inverse = explained
         return self.nuisance + slopes[0] if slopes and len(self.dropped) == len(slopes) else None
 
     @property

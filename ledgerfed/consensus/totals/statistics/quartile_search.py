@@ -13,7 +13,6 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections import Counter
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from itertools import accumulate, count, islice, pairwise
@@ -108,7 +107,8 @@ def _tally(column: int, group: int, cuts: Sequence[int], counts: Sequence[int]) 
 
 def _cells_of_quartiles(tally: _Tally) -> list[Cell]:
     cells, reached = [*tally], [*accumulate(tally.values())]
-    return [cells[bisect_right(reached, rank)] for rank in ranks_of_quartiles(sum(tally.values()))]
+    ranks = ranks_of_quartiles(sum(tally.values()))
+    return [cells[sum(rows <= rank for rows in reached)] for rank in ranks]
 
 
 def _sd(variance: str | None) -> int:

@@ -56,8 +56,7 @@ def from_products(search: Search, reply: Reply, rows: int) -> Finding:
     products = [row[:width] for row in of_terms]
     if (explained := search.drop_aliased(products)) is not None:
         return Found(COLLINEAR, explained)
-    inverse = search.inverted(products)
-    assert not isinstance(inverse, int)
+    inverse = search.first_inverse
     if analysis.family == GAUSSIAN:
         found = _least_squares(inverse, with_outcome, squares, rows - search.rank, search.floor())
         if not (isinstance(search, MixedSearch) and found.theta):

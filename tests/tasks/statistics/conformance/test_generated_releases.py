@@ -99,6 +99,17 @@ def test_every_released_number_is_within_its_rounding(analysis, seed):
     assert not [*map(str, missed(analysis, seed))]
 
 
+@pytest.mark.parametrize("ends", [(1400, 2100), (1900, 2500), (0, 3000)])
+def test_a_range_may_be_generous_at_either_end(ends):
+    rows, _ = drawn(1)
+    case = glm("fit", "own ~ year * marker + I(year**2)", "binomial")
+    tight, wide = (
+        analyse(replace(case, derived={"year": {"range": own}}), rows) for own in ((1980, 2000), ends)
+    )
+    assert ((wide.params - tight.params).abs() / tight.bse < 0.01).all()
+    assert wide.bse.to_numpy() == pytest.approx(tight.bse.to_numpy(), rel=0.01)
+
+
 @pytest.mark.ci
 @pytest.mark.parametrize(
     ("analysis", "module", "name", "fault", "quantity"),
