@@ -313,7 +313,7 @@ def test_a_study_and_its_successor_from_the_draft_to_the_report(sites):
     browser.sees("EC 2026-114")
     sites.look("record")
     record = json.loads(browser.fetched(north + "/v1/record")[1])["items"][::-1]
-    assert [(one["action"], one["data"]) for one in record if one["action"] != "download"][:2] == [
+    assert [(one["action"], one["data"]) for one in record if one["answer"]][:2] == [
         ("propose", "patients")
     ] * 2
     assert any(one["person"].startswith("reader-1 (") and one["what"] == "/report.html" for one in record)
