@@ -74,17 +74,18 @@ def reader(
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
     role: Annotated[
-        str,
+        str | None,
         typer.Option(
-            help="reader; researcher: also drafts studies; or custodian: reads everything, and signs."
+            help="A person's role. reader; researcher: also drafts studies; or custodian: reads everything, "
+            "and signs. Without it, the key is a service's."
         ),
-    ] = "reader",
+    ] = None,
     service: Annotated[
         bool | None,
         typer.Option(
             "--service/--no-service",
             help="A reader's key is a program's, and gets your patients' risks, your forecasts and the "
-            "members' updates. Default: only where the node has no site.toml.",
+            "members' updates. Default: unless you give --role at a node with a site.toml.",
         ),
     ] = None,
 ) -> None:
@@ -115,13 +116,15 @@ def reader(
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
+    is_for_person = role is not None
+    role = Role.READER.value if role is None else role
     if role not in tuple(Role):
         raise InvalidValueError(f"there is no role {role!r:.80}; give --role {' or '.join(Role)}")
     if service is not None and role != Role.READER:
         raise InvalidValueError(f"--service and --no-service are for a reader's key; leave out --role {role}")
     setup = read_setup(directory)
     if service is None:
-        service = role == Role.READER and setup is None
+        service = role == Role.READER and not (is_for_person and setup is not None)
     if role == Role.CUSTODIAN:
         all_studies, exact, service = not studies, True, True
     all_studies = all_studies or (role == Role.RESEARCHER and not studies)

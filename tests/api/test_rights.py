@@ -27,10 +27,10 @@ from ledgerfed.store.site_record import entries
 PATIENT, VALUE = "MRN-TELLING", 8642
 TELLING = re.compile(rf"{PATIENT}|(?<![\w.])8,?642(?:0+e|\b)".encode())
 OPTIONS = {
-    Holder.READER: (),
+    Holder.READER: ("--role", "reader"),
     Holder.RESEARCHER: ("--role", "researcher"),
-    Holder.SERVICE: ("--service",),
-    Holder.EXACT: ("--exact",),
+    Holder.SERVICE: (),  # as scripts of earlier releases issue it
+    Holder.EXACT: ("--role", "reader", "--exact"),
     Holder.CUSTODIAN: ("--role", "custodian"),
 }
 IN_CI = [(None, False), (Holder.READER, True), (Holder.RESEARCHER, False), (Holder.CUSTODIAN, True)]
@@ -201,4 +201,4 @@ def test_no_patient_leaves_while_the_record_cannot_be_written(site, monkeypatch)
 def test_no_other_spelling_of_a_path_gets_an_answer_from_memory(site):
     path = path_of(site, "risk", "/v1/federations/{federation}/rounds/1/evidence")
     assert client_of(site.app, "--exact").get(f"{path}?a?").status_code == 200
-    assert client_of(site.app).get(f"{path}%3Fa").status_code == 404
+    assert client_of(site.app, "--role", "reader").get(f"{path}%3Fa").status_code == 404
