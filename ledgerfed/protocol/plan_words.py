@@ -98,7 +98,7 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
     if any(fit.shapes for fit in plan.models):
         yield "the rows around each knot, and off a number's commonest values, to find small cells"
     if any(map(plan.checks_leverage, plan.regressions)):
-        yield "which terms of a model rest on a single patient"
+        yield "a flag for each term of a model that rests on a single patient"
     if any(one.heterogeneity or one.cov_type == CLUSTER for one in methods):
         yield "squares of this site's own estimate or gradient, for heterogeneity and errors by site"
     if any(one.site_effects == RANDOM for one in methods):

@@ -3,6 +3,7 @@
 Rules:
 - an entry is kept with the unit or the levels that it was made for, and holds only for these;
 - where no plan names a unit, a conversion holds only for the same range;
+- a column that was signed without a mapping is in the unit of that study;
 - an entry of release 0.2.0 names neither. It was made for the studies that the site's record has with this
   data set, and holds only if it would for each of them.
 
@@ -55,7 +56,9 @@ class MappingMemory:
     def why_asked_again(self, wanted: WantedColumn) -> str:
         """Return why a column that was mapped must be mapped anew; nothing if it need not."""
         earlier = self._named(wanted)
-        if not earlier or self.find(wanted) is not None:
+        if not earlier:
+            return self._why_not_as_written(wanted)
+        if self.find(wanted) is not None:
             return ""
         column, use = earlier[0].mapped.column, self._other_use(earlier[0], wanted)
         return f"{column!r} was mapped to {wanted.name!r} for {use}, and this plan has {wanted.expects}"
@@ -72,6 +75,17 @@ class MappingMemory:
         ]
         self._path.parent.mkdir(exist_ok=True)
         write_whole(self._path, json.dumps(documents, indent=1).encode(), private=True)
+
+    def _why_not_as_written(self, wanted: WantedColumn) -> str:
+        """Return why a column that was signed without a mapping needs one now; nothing if it does not."""
+        if not wanted.unit:
+            return ""
+        uses = [
+            column for column in self._recorded_columns if _is_same_column(column, wanted) and column.unit
+        ]
+        if not uses or any(column.unit == wanted.unit for column in uses):
+            return ""
+        return f"{wanted.name!r} was read as {uses[-1].expects}, and this plan has {wanted.expects}"
 
     def _named(self, wanted: WantedColumn) -> list[_Entry]:
         """Return the entries for a column's name, newest first."""

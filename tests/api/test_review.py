@@ -372,6 +372,15 @@ def test_a_mapping_is_asked_again_for_another_unit_or_other_levels(office, is_of
     assert (office.approve("wider").status_code, office.used("wider")) == (200, [None, 7])
 
 
+def test_a_column_that_was_signed_without_a_mapping_is_asked_for_in_another_unit(office):
+    office.be_asked()
+    assert office.approve().status_code == 200
+    office.be_asked("hours", PLAN.replace("days", "hours"))
+    assert "map it anew" in office.check("hours")["problem"]
+    assert office.approve("hours").status_code == 422
+    assert office.page("/studies/hours?data=file").count("Choose again") == 1
+
+
 def test_a_column_that_is_not_chosen_is_not_read_by_its_name(office):
     office.be_asked()
     assert "no column is chosen for 'arm'" in office.check(mapping=[ARM | {"column": ""}])["problem"]

@@ -142,9 +142,8 @@ def _may_be_the_same_patients(ours: RowSet, theirs: RowSet) -> bool:
 
 
 def _selects_by_group_of(rows: RowSet, other: RowSet) -> bool:
-    if other.group is None:
-        return True
-    return any(condition.subject.sources & other.group.subject.sources for condition in rows.conditions)
+    selecting = {name for condition in rows.conditions for name in condition.subject.sources}
+    return all(selecting & group.subject.sources for group in other.groups)
 
 
 def _are_variants(first: Definition, second: Definition) -> bool:

@@ -10,9 +10,14 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Final
+from itertools import product
+from typing import Any, Final
+
+import numpy as np
 
 from ledgerfed.audit.results.study import Shown
+from ledgerfed.audit.results.study_words import Table
+from ledgerfed.consensus.totals.statistics.linear import symmetric
 from ledgerfed.protocol.analysis_plan import (
     GAUSSIAN,
     MILLION,
@@ -24,7 +29,8 @@ from ledgerfed.protocol.analysis_plan import (
 )
 from ledgerfed.tasks.statistics.derived_columns import with_sources
 from ledgerfed.tasks.statistics.expressions import columns_in, conditions_in
-from ledgerfed.tasks.statistics.formula import parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.formula import Factor, parse, parse_factor, spelled_column
+from ledgerfed.tasks.statistics.terms import is_category
 
 _PIECEWISE: Final = ("min", "max", "abs", "where", "cut", "missing")
 
@@ -61,15 +67,18 @@ class Condition:
     level: str | None = None
 
 
+_Cell = tuple[tuple[Condition, ...], int]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RowSet:
     """Rows behind some figures of a result.
 
     Attributes:
         size: how many they are.
-        conditions: what selects them, the `group` included.
+        conditions: what selects them, the `groups` included.
         columns: those of which the figures tell, with their sources; of a model's group, the outcome.
-        group: their group, unless they are of all groups.
+        groups: their group; one for each factor of an interaction, and none if they are of all groups.
         mean_of: the number whose mean the figures give, if any.
         is_whole: they are all rows of the result.
     """
@@ -77,21 +86,25 @@ class RowSet:
     size: int
     conditions: frozenset[Condition]
     columns: frozenset[str]
-    group: Condition | None = None
+    groups: tuple[Condition, ...] = ()
     mean_of: Definition | None = None
     is_whole: bool = False
 
     @property
     def in_words(self) -> str:
         """Such as "36 rows with sex = male"."""
-        having = [] if self.group is None else [f"{self.group.subject.text} = {self.group.level}"]
+        having = [f"{group.subject.text} = {group.level}" for group in self.groups]
         if self.mean_of is not None and not self.is_whole:
             having.append(f"a value of {self.mean_of.text}")
         return f"{self.size:,} rows with {' and '.join(having)}" if having else f"{self.size:,} rows"
 
     def in_group(self, group: Condition, size: int) -> RowSet:
         """Return those of the rows that are in a group."""
-        return replace(self, size=size, conditions=self.conditions | {group}, group=group, is_whole=False)
+        return self.in_cell((group,), size)
+
+    def in_cell(self, groups: tuple[Condition, ...], size: int) -> RowSet:
+        """Return those of the rows that are in all of these groups."""
+        return replace(self, size=size, conditions=self.conditions | {*groups}, groups=groups, is_whole=False)
 
 
 def row_sets(result: Shown) -> Iterator[RowSet]:
@@ -121,20 +134,62 @@ def row_sets(result: Shown) -> Iterator[RowSet]:
         sizes = [at_risk[0] for at_risk in table["at_risk"]]
         yield from map(of_outcome.in_group, _groups(analysis.by, plan), sizes)
     else:
-        cells = dict(zip(analysis.guards, table.get("cells", ()), strict=False))
-        for guard, level in _levels_by_guard(analysis, plan):
-            if guard in cells:
-                yield of_outcome.in_group(level, cells[guard])
+        cells = dict(_guarded_cells(analysis, table, plan)) | dict(_crossed_cells(analysis, table, plan))
+        yield from map(of_outcome.in_cell, cells, cells.values())
 
 
-def _levels_by_guard(fit: Regression, plan: AnalysisPlan) -> Iterator[tuple[str, Condition]]:
-    """Yield the levels of a model's covariates, each behind the name of the guard that would count it."""
-    for name in dict.fromkeys(factor.column for factor in parse(fit.formula).factors):
-        yield from ((f"rows with {name} = {group.level}", group) for group in _groups(name, plan))
-        variable, column = plan.variable(name), _column(name, plan)
-        if (variable.low, variable.high) == (0, MILLION) and (variable.levels or column.is_piecewise):
-            yield f"rows with {spelled_column(name)} below 1", Condition(column, "0")
-            yield f"rows with {spelled_column(name)} above 0", Condition(column, "1")
+def _guarded_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
+    """Yield the levels of a model's covariates, and the cells of their interactions, that guards count."""
+    sizes = dict(zip(fit.guards, table.get("cells", ()), strict=False))
+    for term in parse(fit.formula).terms:
+        names = [factor.column for factor in term]
+        cells = {}
+        if all(is_category(factor, plan.codebook) for factor in term):
+            for groups in product(*(_groups(name, plan) for name in names)):
+                cells[" and ".join(f"{group.subject.text} = {group.level}" for group in groups)] = groups
+        elif len(names) == 1 and _is_flag(names[0], fit, table, plan):
+            for end, level in (("below 1", "0"), ("above 0", "1")):
+                cells[f"{spelled_column(names[0])} {end}"] = (Condition(_column(names[0], plan), level),)
+        for having, groups in cells.items():
+            if (size := sizes.get(f"rows with {having}")) is not None:
+                yield groups, size
+
+
+def _crossed_cells(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[_Cell]:
+    """Yield the cells in which a number of 0 and 1 interacts with a second factor, from the cross counts."""
+    if "cross" not in table or plan.cluster_col is not None:  # those of patients are only lower bounds
+        return
+    terms = [None, *(fit.slopes[at].name for at in table["cross"]["terms"])]
+    counts = np.array(symmetric(table["cross"]["rows"], len(terms)))
+    units = dict(zip(terms, np.eye(len(terms), dtype=int), strict=True))
+
+    def indicators(factor: Factor) -> dict[Condition, Any]:
+        """Return each level's indicator as a sum of the counted terms; the first of these is 1."""
+        column = _column(factor.column, plan)
+        if factor.name in units and _is_flag(factor.column, fit, table, plan):
+            ones = units[factor.name]
+            return {Condition(column, "0"): units[None] - ones, Condition(column, "1"): ones}
+        category = next((known for known in fit.categories if known.column == factor.column), None)
+        if category is None or not is_category(factor, plan.codebook):
+            return {}
+        others = [units[fit.terms[own[0]].name] for own in category.terms]
+        levels = (Condition(column, level) for level in category.levels)
+        return dict(zip(levels, [units[None] - sum(others), *others], strict=True))
+
+    for term in parse(fit.formula).terms:
+        if len(term) == 2:
+            for (first, left), (second, right) in product(*(indicators(factor).items() for factor in term)):
+                yield (first, second), int(left @ counts @ right)
+
+
+def _is_flag(name: str, fit: Regression, table: Table, plan: AnalysisPlan) -> bool:
+    """Return whether a covariate is a number of 0 and 1, by the codebook or by the cross counts."""
+    variable = plan.variable(name)
+    crossed = {fit.slopes[at].name for at in table.get("cross", {}).get("terms", ())}
+    is_two_valued = (
+        bool(variable.levels) or _column(name, plan).is_piecewise or spelled_column(name) in crossed
+    )
+    return is_two_valued and (variable.low, variable.high) == (0, MILLION)
 
 
 def conditions_of(analysis: Analysis, plan: AnalysisPlan) -> frozenset[Condition]:

@@ -8,6 +8,7 @@ from ledgerfed.tasks.statistics.output_checks import reasons_to_check
 DERIVED = {
     "capped": {"expression": "days * (age < 99)", "range": [0, 365]},
     "old": "age > 60",
+    "band": "where(age > 60, 'high', 'low')",
     "older": "age > 60 and age < 99",
 }
 BY_ARM = {"name": "a", "kind": "describe", "columns": ["days"], "by": "arm"}
@@ -43,6 +44,14 @@ PAIRS = {
     "as many other rows": (model("a", subset="age > 18"), model("b", subset="age < 99")),
     "a group of Table 1": (BY_ARM, model("b", "days ~ 1", subset=MOST_TREATED)),
     "a level of a model": (model("a"), model("b", "days ~ 1", subset=MOST_TREATED)),
+    "a cell of an interaction": (
+        model("a", "days ~ arm * band"),
+        model("b", "days ~ 1", subset=f"{MOST_TREATED} and band == 'high'"),
+    ),
+    "a cell with a number of 0 and 1": (
+        model("a", "days ~ old * arm"),
+        model("b", "days ~ 1", subset=f"{MOST_TREATED} and age > 60"),
+    ),
     "a curve": (ANALYSES[1] | {"name": "a"}, model("b", "days ~ 1", subset=MOST_TREATED)),
     "two derived groupings": (model("a", "days ~ old"), model("b", "days ~ older")),
     "a derived outcome": (model("a"), model("b", "capped ~ arm")),
