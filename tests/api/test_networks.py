@@ -95,7 +95,8 @@ def test_every_route_answers_for_a_network_or_says_why_not(lab):
             reason = "no models" if path == "/v1/forecasts/models" else NOT_HERE.get(end)
             if method != "get" and path in ("/studies/{name}", "/sign-in"):
                 reason = "only this server's own page"
-            if operation["tags"] == ["site"] or path in ("/data", "/propose", "/drafts/{name}", "/record"):
+            site_pages = "/data", "/propose", "/drafts/{name}", "/record", "/outputs"
+            if operation["tags"] == ["site"] or path in site_pages:
                 reason = "no site.toml"
             is_there = reason is None or path == "/risks"  # that page says why it has no list
             assert answer.status_code == (200 if is_there else 404), (asked, answer.text)

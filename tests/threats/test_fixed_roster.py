@@ -203,10 +203,11 @@ def test_t4_a_final_table_with_two_figures_swapped_is_refused(refused, key):
 
     walk = study_walk("linear", hidden=False)
     walk.run_sum()
+    walk.run_sum()
     walk.run_sum(outcome_lie=with_progress(swapped))
     assert refused(walk) == (
-        "round 2: the model is false: its tables do not follow from the totals",
-        "the tables in the model of round 2 do not replay",
+        "round 3: the model is false: its tables do not follow from the totals",
+        "the tables in the model of round 3 do not replay",
     )
 
 

@@ -64,8 +64,8 @@ def test_an_easy_fit_opens_only_a_first_and_a_last_matrix_and_then_that_within_m
     case = Case(family, case_of(family, strong=0).frame.drop(columns="x3"))
     run, closing = run_plan(case.plan(), case.frame), ["closing"] * (family != "cox")
     steps = [opened.ask.step for opened in run.opened(0) if opened.ask.step != "gradient"]
-    assert steps == ["first", "matrix"][:matrices] + closing
-    assert run.tables[0]["matrices"] == len(steps)
+    assert steps == ["first", "matrix"][:matrices] + closing + (["leverage"] if family == "gaussian" else [])
+    assert run.tables[0]["matrices"] == matrices + len(closing)
 
 
 @pytest.mark.slow_after_first

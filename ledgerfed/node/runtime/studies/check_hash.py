@@ -18,7 +18,6 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.data.tables.consistent_read import watch
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConflictError
 from ledgerfed.protocol.charter import StudyProposal
@@ -89,6 +88,8 @@ def _table_digest(place: str, query: str) -> bytes:
 
 
 def _file_digest(path: Path) -> bytes:
+    from ledgerfed.data.tables.consistent_read import watch
+
     return watch(path.expanduser().absolute(), _file_state).digest
 
 

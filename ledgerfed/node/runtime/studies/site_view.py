@@ -14,7 +14,6 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Final, Protocol
 
-from ledgerfed.data.tables.consistent_read import require_unchanged
 from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError, LedgerFedError
 from ledgerfed.membership.data_use import KnownBy, Patients
@@ -187,6 +186,8 @@ def admitted(
         ConflictError: the study or the data are against the site's policy, or a patient has withdrawn.
         ConfigurationError: the policy is damaged.
     """
+    from ledgerfed.data.tables.consistent_read import require_unchanged
+
     task = task_for(config)
     outline, patients = Outline.of(config), task.patients(site, config)
     home = consortium_home(site.home)
