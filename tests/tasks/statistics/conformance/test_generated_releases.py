@@ -79,7 +79,8 @@ def polynomial(rows):
     formula = "year ~ arm + marker * weight + I(marker**2) + I(marker**3)"
     fit = smf.ols(formula, rows).fit()
     case = glm("fit", formula, "gaussian", controls={"rows_per_column": 5})
-    return case, {"nobs": len(rows), "params": dict(fit.params), "bse": dict(fit.bse)}
+    leverage = fit.get_influence().hat_matrix_diag.max()
+    return case, {"nobs": len(rows), "params": dict(fit.params), "bse": dict(fit.bse), "leverage": leverage}
 
 
 def missed(analysis, seed):
@@ -88,7 +89,9 @@ def missed(analysis, seed):
     exact = analyse(replace(case, derived=codebook), rows)
     errors = [*release_deviations(case, exact, answer)]
     assert errors
-    if analysis is not weighted_risks:
+    if answer.get("leverage", 0) > 0.95:
+        assert any(withheld(case, exact).values())
+    elif analysis is not weighted_risks:
         assert {name for name, lacks in withheld(case, exact).items() if lacks} <= {"log-rank test"}
     return [error for error in errors if error.is_miss]
 
