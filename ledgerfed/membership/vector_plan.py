@@ -13,9 +13,16 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.optimizer_plan import DECIMAL_FIELDS, OPTIMIZERS, chosen_optimizer, decimal_text
 from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
 from ledgerfed.protocol.document import Record, field_names, unset, without_unset
-from ledgerfed.protocol.network_basis import MAX_ROUNDS, Training, read_network_basis
+from ledgerfed.protocol.network_basis import (
+    MAX_ROUNDS,
+    PLAIN,
+    REFITTED,
+    Training,
+    read_network_basis,
+    require_scoring_loss,
+)
 from ledgerfed.protocol.optimizer import FEDAVG, NUMBERS, PROXIMAL_MU, require_number
-from ledgerfed.protocol.rule import NETWORK_RULES
+from ledgerfed.protocol.rule import NETWORK_RULES, Rule
 from ledgerfed.protocol.score import ONE
 
 SHARES: Final = ("top_k", "stale_discount", "fraction")
@@ -28,7 +35,14 @@ _COUNTS: Final = {
 }
 _FIRST_FIELDS: Final = ("rule", "top_k", "bits", "gossip_steps", "stale_rounds", "stale_discount")
 """A document always has these, and the later fields only if they are set."""
-TURNED_OFF: Final = {"rounds": 0, "patience": 0, "fraction": 1, "optimizer": FEDAVG, PROXIMAL_MU: 0}
+TURNED_OFF: Final = {
+    "rounds": 0,
+    "patience": 0,
+    "fraction": 1,
+    "optimizer": FEDAVG,
+    PROXIMAL_MU: 0,
+    "scoring_loss": PLAIN,
+}
 """How people write what `NetworkPlan.of` leaves out."""
 
 
@@ -52,6 +66,7 @@ class NetworkPlan(Record):
     beta_2: str | None = None
     tau: str | None = None
     proximal_mu: str | None = None
+    scoring_loss: str | None = None
 
     def __post_init__(self) -> None:
         if self.rule is not None and self.rule not in NETWORK_RULES:
@@ -68,6 +83,8 @@ class NetworkPlan(Record):
             )
         for name, text in self._given(DECIMAL_FIELDS).items():
             require_number(name, text)
+        if self.scoring_loss is not None:
+            require_scoring_loss(self.scoring_loss)
         Record.__post_init__(self)
 
     def document(self) -> dict[str, Any]:
@@ -121,6 +138,15 @@ class NetworkPlan(Record):
         is_another_optimizer = changes.optimizer not in (None, self.optimizer)
         dropped: dict[str, Any] = dict.fromkeys(NUMBERS if is_another_optimizer else ())
         return replace(self, **dropped | changes._given(field_names(NetworkPlan)))
+
+    def for_founding(self, *, has_refitted_loss: bool) -> NetworkPlan:
+        """Return the plan with the `scoring_loss` that the clients allow, and with the rule that suits it.
+
+        The mean needs a gate that measures every member's harm. What the plan sets stays.
+        """
+        if self.scoring_loss == REFITTED or (self.scoring_loss is None and has_refitted_loss):
+            return replace(self, scoring_loss=REFITTED, rule=self.rule or str(Rule.MEAN))
+        return self
 
     def training(self, usual: Training) -> Training:
         """Return what members do under this plan, and as `usual` where it says nothing."""

@@ -29,7 +29,7 @@ from ledgerfed.protocol.model import (
     vector_model,
 )
 from ledgerfed.protocol.model_parts import require_optimizable, require_same_method
-from ledgerfed.protocol.network_basis import MAX_VALUES, NetworkBasis, Training, read_network_basis
+from ledgerfed.protocol.network_basis import MAX_VALUES, REFITTED, NetworkBasis, Training, read_network_basis
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.predictions import PREDICTIONS
@@ -71,6 +71,7 @@ from ledgerfed.protocol.versions import (
     RULES_7,
     RULES_8,
     RULES_9,
+    RULES_10,
     Contract,
     Format,
     rules_of,
@@ -304,6 +305,7 @@ class FederationConfig(Document):
                 f"{later[0]} needs rules {RULES_7.version}, and {self.name!r} was founded under rules "
                 f"{RULES_6.version}; leave it out, or found a new study"
             )
+        self._require_rules_10_for(training)
         require_range("the number of agreed sizes", len(training.sizes), 0, self.capacity)
         require_optimizable(read_network_basis(self.basis), training, self.task_name, self.gates.step_memory)
         if self.predecessor is not None and training.optimizer is not None:
@@ -323,6 +325,21 @@ class FederationConfig(Document):
                 f"the rule {self.aggregation.rule} works on each coordinate, where most updates are zero "
                 f"under top_k, so the model would hardly move; set top_k to 1, or name {NETWORK_RULES[0]}"
             )
+
+    def _require_rules_10_for(self, training: Training) -> None:
+        basis = read_network_basis(self.basis)
+        needing = [name for name in training.later_fields if name in ("scoring_loss", "exempt")]
+        if basis.classes is not None:
+            needing.append("class_names")
+        if needing and self.least_rules < RULES_10.version:
+            raise InvalidValueError(
+                f"{needing[0]} needs rules {RULES_10.version}, and {self.name!r} was founded under rules "
+                f"{self.least_rules}; leave it out, or found a new study"
+            )
+        for index in training.exempt:
+            require_range("the index of an exempt member", index, 0, self.capacity - 1)
+        if basis.public is not None and training.scoring_loss == REFITTED:
+            raise InvalidValueError("members that distil score by predictions; leave out scoring_loss")
 
     def _require_roster(self) -> None:
         if self.exchange is not Exchange.SUM:

@@ -30,7 +30,10 @@ FLOATS: Final = ("float16", "float32", "float64")
 DTYPES: Final = (*FLOATS, "int8", "int16", "int32", "int64", "uint8", "bool")
 MEAN: Final = "mean"
 VARIANCE: Final = "variance"
-_OPTIONAL: Final = ("public", "builtin", "pinned")
+PLAIN: Final = "plain"
+REFITTED: Final = "refitted"
+SCORING_LOSSES: Final = (REFITTED, PLAIN)
+_OPTIONAL: Final = ("public", "builtin", "pinned", "classes")
 _FIRST_FIELDS: Final = ("top_k", "bits", "gossip_steps")
 
 
@@ -95,7 +98,8 @@ class NetworkBasis(Document):
     `initial` are the hashes of the genesis model's shards. With `public`, the SHA-256 of a public data set,
     members distil: the one tensor holds predictions on that set. `builtin` describes the built-in
     Transformer and its inputs as JSON text, if members train that and no client of their own. `pinned`
-    is the SHA-256 of the frozen weights that every member must have and that do not travel. No rule reads it.
+    is the SHA-256 of the frozen weights that every member must have and that do not travel. No rule reads it,
+    nor `classes`, the names of the model's outputs in their order.
     """
 
     CONSTANTS: ClassVar = {"task": NETWORK}
@@ -106,6 +110,7 @@ class NetworkBasis(Document):
     public: Hash | None = None
     builtin: str | None = None
     pinned: Hash | None = None
+    classes: tuple[str, ...] | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -163,7 +168,7 @@ class NetworkBasis(Document):
         return tuple(found)
 
     def document(self) -> Any:
-        """Return the JSON object; it has `public`, `builtin` and `pinned` only if they are set."""
+        """Return the JSON object; it has `public`, `builtin`, `pinned` and `classes` only if they are set."""
         return without_unset(Document.document(self), _OPTIONAL)
 
     @classmethod
@@ -186,6 +191,9 @@ class Training(Record):
 
     The `optimizer` turns the rule's step into the model's move, which every validator computes.
     `proximal_mu`, as decimal text, is the weight of FedProx's term in the members' losses.
+
+    Validators score updates by the `scoring_loss`, which also chooses the gates. The members at the `exempt`
+    registry indices are trusted to be unlike the others (`consensus.vector.harm`).
     """
 
     top_k: Annotated[int, 1, ONE] = ONE
@@ -197,12 +205,17 @@ class Training(Record):
     fraction: Annotated[int, 1, ONE] = ONE
     optimizer: ServerOptimizer | None = None
     proximal_mu: str = "0"
+    scoring_loss: str = PLAIN
+    exempt: tuple[int, ...] = ()
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         if self.bits not in (8, 16):
             raise InvalidValueError(f"a difference has 8 or 16 bits, got {self.bits}")
         require_number(PROXIMAL_MU, self.proximal_mu)
+        require_scoring_loss(self.scoring_loss)
+        if list(self.exempt) != sorted(set(self.exempt)):
+            raise InvalidValueError(f"the exempt members' indices must ascend, got {list(self.exempt)}")
 
     def size_of(self, index: int) -> int:
         """Return a member's agreed size; 0 if it has none."""
@@ -237,6 +250,12 @@ class Training(Record):
 
 def _later_defaults() -> dict[str, Any]:
     return {field.name: field.default for field in fields(Training) if field.name not in _FIRST_FIELDS}
+
+
+def require_scoring_loss(name: object) -> None:
+    """Raise InvalidValueError unless validators can score by the loss of this name."""
+    if name not in SCORING_LOSSES:
+        raise InvalidValueError(f'scoring_loss is "{REFITTED}" or "{PLAIN}", got {name!r:.60}')
 
 
 def require_tensors(tensors: tuple[Tensor, ...]) -> None:

@@ -101,7 +101,9 @@ class Rules:
     calibrated to all; otherwise they fill in from the model's precision, and neither of the rest holds.
     `spares_major_sites`: a member with over a third of a network's examples is not damped for being unlike
     the others; otherwise centered clipping and gate V7 count members, whatever their sizes.
-    `has_fewer_exceptions`: gates V7 and V8 of a network lack two exceptions (`consensus.vector.harm`).
+    `has_fewer_exceptions`: gates V7 and V8 of a network lack two exceptions (`consensus.vector.plain.harm`).
+    `approves_sizes`: every size that a member states as it joins is agreed, and bounds its claims; otherwise
+    a giant's is not.
 
     Statistics differ in these:
     - `takes_turns`: analyses that do not fit into one sum wait, so a plan may have more of them;
@@ -141,6 +143,7 @@ class Rules:
     fits_unlike_members: bool = False
     spares_major_sites: bool = False
     has_fewer_exceptions: bool = False
+    approves_sizes: bool = False
     takes_turns: bool = False
     has_extended_methods: bool = False
     counts_sites: bool = False
@@ -204,6 +207,8 @@ RULES_9: Final = replace(
 RULES_10: Final = replace(
     RULES_9,
     version=10,
+    spares_major_sites=False,
+    approves_sizes=True,
     scales_pivot_floor=True,
     narrows_ranges=True,
     tests_splines_jointly=True,

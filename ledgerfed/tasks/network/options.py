@@ -16,7 +16,9 @@ class Rounds:
     """A `NetworkPlan` as people write it; what is None follows from a Flower app, or from the defaults."""
 
     rule: str | None = setting(
-        None, 'The aggregation rule, such as "median"; default: "centered-clipping".', scope=_ALWAYS
+        None,
+        'The aggregation rule; default: "mean", or "centered-clipping" with a plain loss.',
+        scope=_ALWAYS,
     )
     top_k: float | None = setting(
         None, "The share of an update that is sent, such as 0.05; the rest follows later.", scope=_ALWAYS
@@ -51,6 +53,11 @@ class Rounds:
     proximal_mu: float | None = setting(
         None,
         "The weight of FedProx's term; clients get it in `config`, and it cannot change later.",
+        scope=_ALWAYS,
+    )
+    scoring_loss: str | None = setting(
+        None,
+        'Validators score by the "refitted" loss if clients return it, else by the "plain".',
         scope=_ALWAYS,
     )
 

@@ -21,7 +21,7 @@ from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import TRANSFORMER
-from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_9
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_10
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
 
@@ -78,7 +78,7 @@ class NetworkDecisions(Settings):
 
     def to_found(self, basis: NetworkBasis) -> Self:
         """Return the decisions of a new federation with this basis, under the newest rules."""
-        return replace(self, basis=basis, rules=RULES_9.version)
+        return replace(self, basis=basis, rules=RULES_10.version)
 
     @property
     def agrees_on_sizes(self) -> bool:

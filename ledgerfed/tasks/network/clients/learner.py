@@ -7,12 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Final, Protocol, TypeAlias
 
 import numpy as np
 
 Vector: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
 """The values of all tensors in the order of the basis, float32 [size]."""
+REFITTED_LOSS: Final = "refitted_loss"
+"""The metric with the loss after an offset for each output has been fitted to the evaluated examples."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

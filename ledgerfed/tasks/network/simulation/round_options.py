@@ -9,7 +9,7 @@ from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.simulation.loop import NAME
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.simulation.sizes import Sizes, checked_sizes
 from ledgerfed.transport.links import Links
@@ -31,7 +31,7 @@ class RoundOptions:
 
     def configuration(self, basis: NetworkBasis, members: int) -> FederationConfig:
         """Return a founder's default configuration with the plan; InvalidValueError: they do not fit."""
-        return self.plan.applied(network_config(NAME, basis, members, rules=RULES_9.version))
+        return self.plan.applied(network_config(NAME, basis, members, rules=RULES_10.version))
 
 
 USUAL_ROUNDS: Final = RoundOptions(NetworkPlan(), Links())
