@@ -81,6 +81,7 @@ WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
 FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task", "charter")
 UNNAMED_TASKS = ("forecast", "risk", "network", "transformer")
+CARRIED = ("first_claim", "harm", "harmful", "waited")  # the measures that outlast a round without an update
 FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,), "plans": ()}
 FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3, 4)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
@@ -1250,6 +1251,20 @@ def method_of(config):
     return [training.get("optimizer", {}).get("name"), training.get("proximal_mu")]
 
 
+def check_scoring(config):
+    """Check a network's scoring loss, exempt members and classes, which came with rules 10."""
+    training, basis = config["training"], config["basis"]
+    for key, part in (("scoring_loss", training), ("exempt", training), ("classes", basis)):
+        need(key not in part or config["rules"] >= 10, f"a network with {key} needs rules 10")
+    if "scoring_loss" in training:
+        same("the scoring_loss that a configuration names", training["scoring_loss"], "refitted")
+        need("public" not in basis, "members that distil have no scoring_loss")
+    if "exempt" in training:
+        bounded = [-1, *training["exempt"], 1 << config["depth"]]
+        ascends = all(low < high for low, high in pairwise(bounded))
+        need(training["exempt"] and ascends, "the exempt members are no ascending registry indices")
+
+
 def has_lapsed(verdict):
     return verdict["reason"] != "admitted" and (
         verdict["reason"] != "not-drawn" or "lapsed" in verdict["measures"]
@@ -1291,7 +1306,7 @@ def check_course(turn, config, manifest, openings, blobs):
             for old in last["verdicts"][index : index + 1] if last else ():
                 stalled = {name: value for name, value in old["measures"].items() if name == "stalled"}
                 carried = {"lapsed": 1} if has_lapsed(old) else stalled
-                carried |= {name: value for name, value in old["measures"].items() if name == "first_claim"}
+                carried |= {name: value for name, value in old["measures"].items() if name in CARRIED}
             same(f"the verdict on {who}", [verdict["weight"], verdict["measures"]], [0, carried])
             earned = turn["reputations"][index][:2] if index < len(turn["reputations"]) else [0, 0]
             same(f"the reputation of {who}", manifest["reputations"][index][:2], earned)
@@ -4051,7 +4066,8 @@ def check_charter(config, chain, charter, later):
         same("the stakes of the roster", config["roster"], [one["stake"] for one in approvals])
     if "training" in config:
         stated = [one["stake"]["size"] if one["stake"] else 0 for one in approvals]
-        agreed = [size * (size <= 2 * sorted(stated)[(len(stated) - 1) // 2]) for size in stated]
+        most = max(stated) if config["rules"] >= 10 else 2 * median_low(stated)
+        agreed = [size if size <= most else 0 for size in stated]
         same("the first agreed sizes", config["training"].get("sizes", []), agreed if any(agreed) else [])
     owners = [event["owner"] for event in events if event["name"] == "OwnershipTransferred"]
     same("the first owner", owners[0], chain["contract"])
@@ -4151,6 +4167,8 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
             same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, kept)))
             same("the optimizer and proximal_mu of an epoch", method_of(now), method_of(config))
             check_holders(now)
+            if task == "networks":
+                check_scoring(now)
             same("the committee of an epoch", [now["committee"], now["min_updates"]], seats)
     if task == "plans":
         check_stakes([configs[name] for name, *_ in epochs if name in configs])
