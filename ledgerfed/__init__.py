@@ -92,6 +92,7 @@ _HOME = {
     "open": "sdk.opening.open_directory",
     "open_store": "store.open_store",
     "run_rounds": "node.rounds.run_rounds",
+    "scoring_metrics": "tasks.network.clients.scoring_metrics.scoring_metrics",
     "simulate": "sdk.simulate.simulate",
     "simulate_network": "tasks.network.simulation.simulate.simulate_network",
     "simulate_risk": "tasks.risk.simulation.simulate.simulate_risk",

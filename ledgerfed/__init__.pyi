@@ -25,6 +25,7 @@ from ledgerfed.store import open_store
 from ledgerfed.tasks.forecast.families import Family, Fitted, load_family
 from ledgerfed.tasks.forecast.member import Member
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
+from ledgerfed.tasks.network.clients.scoring_metrics import scoring_metrics
 from ledgerfed.tasks.network.clients.torch_client import TorchClient
 from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
@@ -92,6 +93,7 @@ __all__ = [
     "move_rounds",
     "open_store",
     "run_rounds",
+    "scoring_metrics",
     "simulate",
     "simulate_network",
     "simulate_risk",

@@ -103,7 +103,7 @@ class CheckedClient:
             return found
         with members_code("the client's frozen_parameters"):
             frozen = self._frozen(config, is_pinned=is_pinned)
-            digest = frozen_hash(map(_array, frozen)) if frozen else None
+            digest = frozen_hash(map(as_array, frozen)) if frozen else None
         with members_code("the client's weight_resolution"):
             given = getattr(self._client, "weight_resolution", None)
             resolution = None if given is None else _number(given)
@@ -263,7 +263,7 @@ class CheckedClient:
                 f"model has {len(arrays)}; freeze the same layers as the founder"
             )
         given = dict(zip(map(id, travelling), arrays, strict=True))
-        return [given[id(one)] if id(one) in given else _array(one) for one in tensors.values()]
+        return [given[id(one)] if id(one) in given else as_array(one) for one in tensors.values()]
 
     def _keras_names(self) -> list[str]:
         models = [one for one in self._held() if hasattr(type(one), "non_trainable_weights")]
@@ -293,7 +293,7 @@ def frozen_beside(module: Any, shared: Sequence[Array]) -> dict[str, Any]:
 def _numeric(method: str, given: object) -> list[Array]:
     if not isinstance(given, list | tuple):
         raise _wrong(method, f"the parameters {_shown(given)}", "return a list of numpy arrays")
-    arrays = [_array(one) for one in given]
+    arrays = [as_array(one) for one in given]
     for one, array in zip(given, arrays, strict=True):
         if array.dtype.kind not in "biuf":
             raise _wrong(method, f"{_shown(one)} as an array", "return numpy arrays of real numbers")
@@ -301,10 +301,11 @@ def _numeric(method: str, given: object) -> list[Array]:
 
 
 def _is_among(weight: Any, arrays: Sequence[Array]) -> bool:
-    return any(np.array_equal(_array(weight), one) for one in arrays if one.shape == tuple(weight.shape))
+    return any(np.array_equal(as_array(weight), one) for one in arrays if one.shape == tuple(weight.shape))
 
 
-def _array(value: Any) -> Array:
+def as_array(value: Any) -> Array:
+    """Return a tensor, or whatever numpy can read, as an array."""
     if hasattr(value, "detach"):  # a PyTorch tensor; numpy has no bfloat16
         value = value.detach().cpu()
         value = (value.float() if str(value.dtype) == "torch.bfloat16" else value).numpy()
@@ -313,7 +314,7 @@ def _array(value: Any) -> Array:
 
 def _holds(state: Mapping[str, Any], arrays: Sequence[Array]) -> bool:
     pairs = zip(state.values(), arrays, strict=True)
-    return len(state) == len(arrays) and all(np.array_equal(_array(held), array) for held, array in pairs)
+    return len(state) == len(arrays) and all(np.array_equal(as_array(held), array) for held, array in pairs)
 
 
 def _triple(method: str, result: object) -> tuple[Any, Any, Any]:
@@ -325,7 +326,7 @@ def _triple(method: str, result: object) -> tuple[Any, Any, Any]:
 def _number(value: Any) -> float | None:
     if not isinstance(value, int | float) and not hasattr(value, "dtype"):
         return None
-    array = _array(value)
+    array = as_array(value)
     return float(array.item()) if array.size == 1 and array.dtype.kind in "biuf" else None
 
 
