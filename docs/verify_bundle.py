@@ -2074,6 +2074,9 @@ class Descent:
         need(member in known or not known, f"member {member} is in a fit that has gone on without it")
         if self.stage == "directions":
             need(cases >= self.config["privacy"]["min_cases"], f"member {member} has too few cases")
+            if "sizes" in self.config:
+                most = max([self.config["privacy"]["min_cases"], *self.config["sizes"][member : member + 1]])
+                need(cases <= most, f"member {member} declares {cases} cases, and its size allows {most}")
         else:
             same(f"the cases that member {member} declares", cases, known[member])
         ranges = {"directions": [(1, 1 << 32), (ONE, 1024 * ONE)], "test": [(-64, 32)]}.get(self.stage, [])
@@ -3921,6 +3924,18 @@ def check_holders(config):
         need(config["min_updates"] >= (2 if "roster" in config else holders), "a sum has too few members")
 
 
+def bounds_cases(config):
+    return "steps" in config.get("privacy", {}) and config["rules"] >= 10
+
+
+def check_sizes(configs):
+    """Check the agreed sizes of a fit by descent in a federation's configurations, oldest first."""
+    for config in configs:
+        need("sizes" not in config or bounds_cases(config), "sizes are for a descent under rules 10")
+    for before, after in pairwise(configs):
+        need("sizes" in after or "sizes" not in before, "an epoch drops all agreed sizes")
+
+
 def kind_of_rounds(config):
     """Return what the rounds of a configuration do, as a key of FIRST_RULES."""
     exchange = config["exchange"]
@@ -4064,11 +4079,12 @@ def check_charter(config, chain, charter, later):
     check_approved(config, settings)
     if "roster" in config:
         same("the stakes of the roster", config["roster"], [one["stake"] for one in approvals])
-    if "training" in config:
+    if "training" in config or bounds_cases(config):
         stated = [one["stake"]["size"] if one["stake"] else 0 for one in approvals]
         most = max(stated) if config["rules"] >= 10 else 2 * median_low(stated)
         agreed = [size if size <= most else 0 for size in stated]
-        same("the first agreed sizes", config["training"].get("sizes", []), agreed if any(agreed) else [])
+        sizes = config.get("training", config).get("sizes", [])
+        same("the first agreed sizes", sizes, agreed if any(agreed) else [])
     owners = [event["owner"] for event in events if event["name"] == "OwnershipTransferred"]
     same("the first owner", owners[0], chain["contract"])
     owner = None
@@ -4170,8 +4186,10 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
             if task == "networks":
                 check_scoring(now)
             same("the committee of an epoch", [now["committee"], now["min_updates"]], seats)
+    in_order = [configs[name] for name, *_ in epochs if name in configs]
+    check_sizes(in_order)
     if task == "plans":
-        check_stakes([configs[name] for name, *_ in epochs if name in configs])
+        check_stakes(in_order)
     if "noise" in config.get("privacy", {}):
         yield "PASS", check_epsilon(config["privacy"]["noise"])
         yield "SKIPPED", LEFT_OPEN_OF_NOISE

@@ -60,10 +60,18 @@ class Trial:
         first = self.fed.members[0]
         return self.fed.held_out(self.scenario.test.assign(member=first), self.scenario.tested).tests[first]
 
-    def again(self, attacks: Mapping[str, Attack], *, one_pass: bool = False) -> RiskFederation:
-        """Return the federation of the same cases under these attacks."""
+    def again(
+        self,
+        attacks: Mapping[str, Attack],
+        *,
+        one_pass: bool = False,
+        stated: Mapping[str, int] | None = None,
+    ) -> RiskFederation:
+        """Return the federation of the same cases under these attacks, with any falsely `stated` sizes."""
         basis, cohorts = self.fed.trained.secure.risk, self.fed.trained.cohorts
         config = Hidden(one_pass=one_pass).configuration(basis, cohorts)
+        if stated:
+            config = replace(config, sizes=tuple(map(stated.get, cohorts, config.sizes)))
         return RiskFederation.train(basis, cohorts, attacks, lambda _: None, secure=config)
 
     def of_global(self, federation: RiskFederation) -> dict[str, float]:

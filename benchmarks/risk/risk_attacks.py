@@ -55,7 +55,7 @@ def tiny_ring(members: int, own: int, claimed: int) -> Ring:
 
 @dataclass(frozen=True)
 class TinyLiar:
-    """A tiny member in a descent that declares so many `cases`, and is a `poisoner` in their bounds."""
+    """A tiny `poisoner` in a descent that declares so many `cases`, or the most that it is allowed."""
 
     poisoner: SumTask
     cases: int
@@ -69,7 +69,8 @@ class TinyLiar:
     def summand(self, start: SumStart) -> Summand:
         own = self.poisoner.summand(start)
         declares = not totals_are_due(start.before) and standing(start.before).stage is Stage.DIRECTIONS
-        return replace(own, cases=self.cases) if declares else own
+        most = start.before.config.most_cases(start.index)
+        return replace(own, cases=min(self.cases, most)) if declares else own
 
 
 @dataclass

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -51,13 +52,14 @@ def in_the_open(folder: Path, seed: int) -> Figures:
         yield from of_global(f"{count} liars", trained(scenario, byzantine=attacks), scenario)
 
 
-def hidden(folder: Path, seed: int) -> Figures:
-    trial = Trial(layout(folder, seed, 1), {})
+def hidden(folder: Path, seed: int, stays: int = 1) -> Figures:
+    trial = Trial(layout(folder, seed, stays), {})
     poison = crafted(trial.test, one_pass=False)["ranks, every lie"]
     for count in LIARS:
         attacks = dict.fromkeys(TINY[:count], lambda honest: TinyLiar(poison(honest), HOSPITAL))
-        found = trial.of_global(trial.again(attacks))
-        yield from ((f"{count} liars: {measure}", found[measure]) for measure in ("auroc", "log_loss"))
+        for label, stated in (("liars", {}), ("liars at approval", dict.fromkeys(attacks, HOSPITAL))):
+            measures = trial.of_global(trial.again(attacks, stated=stated))
+            yield from ((f"{count} {label}: {name}", measures[name]) for name in ("auroc", "log_loss"))
 
 
 def event_rate(folder: Path, seed: int) -> Figures:
@@ -70,6 +72,7 @@ def event_rate(folder: Path, seed: int) -> Figures:
 STUDIES: dict[str, Callable[[Path, int], Figures]] = {
     "open": in_the_open,
     "secure": hidden,
+    "secure-50": partial(hidden, stays=SENDABLE),
     "event-rate": event_rate,
 }
 

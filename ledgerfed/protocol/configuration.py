@@ -19,6 +19,7 @@ from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.descent import DEEPEST, FINEST_SCALE
 from ledgerfed.protocol.document import Document, Readers, Record, read_value
 from ledgerfed.protocol.hashing import Hash, keccak, require_range
+from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.merkle import MAX_DEPTH
 from ledgerfed.protocol.model import (
     TOTALS,
@@ -214,6 +215,7 @@ class FederationConfig(Document):
     `task` is set unless the task follows from the rest (`protocol.task`). With an `exchange` of sums,
     `basis` is a plan, and `roster` has the members' declared sizes by registry index (`protocol.totals`).
     `charter` is set for a study of a consortium, to the hash of who has agreed to it (`protocol.charter`).
+    `sizes` are the agreed sizes of a fit by descent, by registry index (`most_cases`).
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
@@ -241,6 +243,7 @@ class FederationConfig(Document):
     task: TaskId | None = None
     roster: tuple[DeclaredSize, ...] = ()
     charter: Hash | None = None
+    sizes: tuple[Annotated[int, 0, MAX_SAMPLES], ...] = ()
 
     def __post_init__(self) -> None:
         if type(self.exchange) is str:
@@ -295,6 +298,12 @@ class FederationConfig(Document):
                 raise InvalidValueError("the predecessor's model has another basis than the configuration")
         if self.privacy is not None:
             self._require_holders()
+        if self.sizes and not self.bounds_cases:
+            raise InvalidValueError(
+                f"sizes are for a risk model that is fitted by descent under rules {RULES_10.version}; leave "
+                f"them out of {self.name!r}"
+            )
+        require_range("the number of agreed sizes", len(self.sizes), 0, self.capacity)
 
     def _require_rule_for(self, training: Training) -> None:
         self.aggregation.require_for_networks()
@@ -477,6 +486,18 @@ class FederationConfig(Document):
         return self.privacy is not None and self.privacy.steps is not None
 
     @property
+    def bounds_cases(self) -> bool:
+        """Whether the members of a risk federation agree on `sizes`, which bound their declared cases."""
+        return self.has_descent and rules_of(self).approves_sizes
+
+    def most_cases(self, index: int) -> int:
+        """Return the most cases that a member may declare: its agreed size, and `min_cases` at least."""
+        if self.privacy is None or not self.sizes:
+            return MAX_SAMPLES
+        size = self.sizes[index] if index < len(self.sizes) else 0
+        return max(size, self.privacy.min_cases)
+
+    @property
     def summands(self) -> tuple[int, ...]:
         """The members that are in every sum of the scheme `sum`: those with a size above 0."""
         return tuple(index for index, stake in enumerate(self.roster) if stake.size)
@@ -562,7 +583,8 @@ class FederationConfig(Document):
         Raises:
             InvalidValueError: `after` changes a value that the contract or the present model fixes, or
                 introduces another way to weigh updates, which only networks and the first contract allow, or
-                changes the roster otherwise than by sizes of 0, or a network's optimiser or `proximal_mu`.
+                changes the roster otherwise than by sizes of 0, or a network's optimiser or `proximal_mu`,
+                or drops all `sizes`.
         """
         takes_new_rules = was_small or (self.rules is None and after.is_unanimous)
         for name in _FIXED:
@@ -570,6 +592,8 @@ class FederationConfig(Document):
             if old != new and not (name == "rules" and takes_new_rules):
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
         require_later_roster(self.roster, after.roster)
+        if self.sizes and not after.sizes:
+            raise InvalidValueError("without any agreed size, no claim of cases would be bounded; keep one")
         if self.training is not None and after.training is not None:
             require_same_method(self.training, after.training)
         before, now = self.aggregation, after.aggregation
@@ -744,7 +768,7 @@ _MODEL_KINDS: Mapping[Exchange, int] = {
     Exchange.VECTOR: VECTOR,
     Exchange.SUM: TOTALS,
 }
-_USUAL: Mapping[str, Any] = {"min_series": 1, "roster": []} | dict.fromkeys(
+_USUAL: Mapping[str, Any] = {"min_series": 1, "roster": [], "sizes": []} | dict.fromkeys(
     ("anchors", "predecessor", "privacy", "training", "rules", "task", "charter")
 )
 """Fields that a document has only if their value is another one."""

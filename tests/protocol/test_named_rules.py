@@ -9,7 +9,7 @@ from support.histories.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.versions import RULES_7, RULES_9, rules_of
+from ledgerfed.protocol.versions import RULES_7, RULES_10, rules_of
 from ledgerfed.tasks.risk.defaults import risk_configuration
 
 VECTORS = Path(__file__).parents[1] / "vectors"
@@ -45,7 +45,7 @@ def test_any_task_can_name_rules_7(text):
 
 def test_an_epoch_cannot_change_the_rules():
     new = risk_configuration("clinics", risk_basis(), 4)
-    assert rules_of(new) == RULES_9
+    assert rules_of(new) == RULES_10
     for before, after in ((new, replace(new, rules=None)), (replace(new, rules=None), new)):
         with pytest.raises(InvalidValueError, match="an epoch cannot change rules"):
             before.require_successor(after)

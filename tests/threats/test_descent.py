@@ -6,6 +6,7 @@ from dataclasses import replace
 import pytest
 from support.histories.proved_walk import TWO_STEPS, ProvedWalk
 from support.histories.second_verifier import refusal, second_verifier, verify_bundle
+from support.histories.sum_walk import CASES
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.consensus import RoundInput
@@ -84,6 +85,29 @@ def test_h9_a_reversed_member_is_named_and_both_verifiers_replay_the_fit_without
     write_bundle(walk.history(), path := tmp_path / "bundle.zip")
     assert verify_bundle(path).passed
     assert any("level of agreement" in line for _, line in second_verifier().verify(path))
+
+
+SIZES = tuple(CASES * (1 + node) for node in range(5))
+
+
+@pytest.mark.ci
+@pytest.mark.threat("H10")
+@pytest.mark.parametrize("own_size", [(SIZES[LIAR] - 1,), (0,), ()], ids=["smaller", "zero", "unlisted"])
+def test_h10_more_cases_than_the_agreed_size_are_refused(refused, own_size):
+    walk = ProvedWalk(sizes=SIZES[:LIAR] + own_size)
+    assert gates_on(walk) == {LIAR: Reason.OUT_OF_RANGE}
+    walk.certify()
+    first, second = refused(walk)
+    assert f"node {LIAR} is on the roster despite {Reason.OUT_OF_RANGE}" in first
+    assert f"member {LIAR} declares {SIZES[LIAR]} cases" in second
+
+
+@pytest.mark.ci
+def test_both_verifiers_replay_a_sum_without_the_member_beyond_its_size(tmp_path):
+    walk = ProvedWalk(sizes=SIZES[:LIAR])
+    assert walk.run_round(refused={LIAR: Reason.OUT_OF_RANGE}).sums.descent.cases == SIZES[:LIAR]
+    write_bundle(walk.history(), path := tmp_path / "bundle.zip")
+    assert verify_bundle(path).passed
 
 
 def a_higher_level(walk, entry):

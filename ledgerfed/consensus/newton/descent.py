@@ -3,6 +3,7 @@
 Rules:
 - a fit begins with the sum of the members' *directions*, in which each declares its cases, and votes on
   curvature and design effect. The means of their own intercepts and weights are where the descent starts;
+- from rules 10 on, a member that declares more cases than its agreed size allows is refused;
 - from rules 8 on, they also vote on the limit that they need, and on whether their columns are correlated.
   If most say so, or more than f need a wider limit, the next sum is a *sketch* (`whitening`), and the
   directions are summed again in the whitened columns. Otherwise the founder's limit holds;
@@ -139,6 +140,8 @@ def _refusal(before: BatchStart, index: int, cases: int) -> Reason | None:
     if not descent.is_open_to(index):
         return Reason.EXCLUDED if index in descent.rejected else Reason.OFF_ROSTER
     if descent.stage is Stage.DIRECTIONS:
+        if cases > before.config.most_cases(index):
+            return Reason.OUT_OF_RANGE
         return Reason.TOO_FEW_SAMPLES if cases < before.privacy.min_cases else None
     return None if cases == descent.cases_of(index) else Reason.TOO_FEW_SAMPLES
 

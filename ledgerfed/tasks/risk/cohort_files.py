@@ -19,7 +19,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.inputs import file_stamp
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.versions import RULES_9, Rules
+from ledgerfed.protocol.versions import RULES_10, Rules
 from ledgerfed.tasks.risk.model.cohort import Cohort, read_cohort
 from ledgerfed.tasks.risk.model.data import RiskData
 from ledgerfed.tasks.risk.model.disclosure import shortage
@@ -72,7 +72,7 @@ def has_attributes(source: Source, places: Places, basis: RiskBasis) -> bool:
 
 
 def own_cohort(
-    source: Source, places: Places, basis: RiskBasis, work: Work, rules: Rules = RULES_9
+    source: Source, places: Places, basis: RiskBasis, work: Work, rules: Rules = RULES_10
 ) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
     attributes = own_encoding(basis.encodings)
@@ -114,7 +114,7 @@ class CohortFiles:
         basis: RiskBasis,
         work: Work,
         clock: Callable[[], float] = time.monotonic,
-        rules: Rules = RULES_9,
+        rules: Rules = RULES_10,
     ) -> None:
         self._read_cohort = partial(own_cohort, source, places, basis, work, rules)
         self._withdrawn = work.withdrawn
@@ -164,7 +164,7 @@ def told_files(
     tell: Reporter,
     *,
     hidden: bool = False,
-    rules: Rules = RULES_9,
+    rules: Rules = RULES_10,
 ) -> CohortFiles:
     """Read a member's files for its node, and say once what they hold; `hidden` is for secure sums."""
     files = CohortFiles(source, places, basis, work_in(home, tell), rules=rules)

@@ -9,6 +9,8 @@ Rules:
 - it calls for one if the last fit lacks it although it could send, if a patient in that fit was withdrawn or
   removed, if its journal cannot tell, or if it has corrected NEW_SHARE of its cases. After it has failed the
   test, any correction will do, and without one it stays out;
+- a member is told when it has more cases than its agreed size. It calls for a refit if a new size would
+  have raised its declared cases in the last fit by NEW_SHARE;
 - `tasks.risk.fit_calls` says when the others follow.
 """
 
@@ -21,6 +23,7 @@ from ledgerfed.consensus.newton.descent import standing
 from ledgerfed.consensus.newton.totals import totals_are_due
 from ledgerfed.data.modalities.same_ids import plain
 from ledgerfed.node.rounds.context import NodeContext
+from ledgerfed.node.rounds.reporting import EVER
 from ledgerfed.node.training.spent import Span
 from ledgerfed.node.training.sum_task import Summand, SumStart
 from ledgerfed.protocol.change import VACANT
@@ -29,7 +32,9 @@ from ledgerfed.tasks.risk.fit_calls import FitCalls
 from ledgerfed.tasks.risk.model.behind import Behind, Case, Present, changes
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.descent_task import DescentSums
+from ledgerfed.tasks.risk.model.fit_patients import FitPatients
 from ledgerfed.tasks.risk.model.sum_task import cases_of
+from ledgerfed.tasks.risk.sizes import outgrown_in_words
 
 NEW_SHARE: Final = 0.5
 _ROWS: Final = "fit rows"
@@ -101,7 +106,14 @@ class NodeFits:
         now = start.before, start.spent, start.tested, cohort
         if self._known is None or self._known[0] != now:
             self._known = now, self._found(start, cohort)
+            self._report_outgrown_size(start, len(cohort))
         return self._known[1]
+
+    def _report_outgrown_size(self, start: SumStart, cases: int) -> None:
+        most = start.before.config.most_cases(start.index)
+        if cases > most:
+            name = self._node.chain.name(start.index)
+            self._node.reporter.note("sizes", outgrown_in_words(name, cases, most), EVER)
 
     def _found(self, start: SumStart, cohort: Cohort) -> _Standing:
         rows = self._rows(start, cohort)
@@ -132,8 +144,19 @@ class NodeFits:
             return "this directory cannot tell which cases the last fit has"
         if self._is_corrected(last, present, has_failed=start.index in (*last.rejected, *last.opposed)):
             return "this member has corrected its cases since the last fit"
+        if may_send and self._has_gained_weight(start, last, patients):
+            return "this member has a larger size than in the last fit"
         is_missed = start.index not in (*last.members, *last.rejected)
         return "the last fit lacks this member" if is_missed and may_send else None
+
+    def _has_gained_weight(self, start: SumStart, last: Descent, patients: FitPatients) -> bool:
+        config = start.before.config
+        if not config.sizes or config.hash() == last.config or start.index not in last.members:
+            return False
+        # the journal's rows include retired patients, and today's rows include later cases
+        today = int(cases_of(self._sums.read(), patients.chosen).sum())
+        in_fit = min(today, len(self._kept(last.number) or ()))
+        return min(in_fit, config.most_cases(start.index)) >= (1 + NEW_SHARE) * last.cases_of(start.index)
 
     def _is_corrected(self, last: Descent, present: frozenset[Case], *, has_failed: bool) -> bool:
         if not (before := self._kept(last.number)):

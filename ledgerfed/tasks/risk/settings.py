@@ -19,7 +19,7 @@ from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.risk_rule import Rule
 from ledgerfed.protocol.task import RISK
-from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_9
+from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_9, RULES_10
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
@@ -58,6 +58,11 @@ class RiskDecisions(Settings):
             self.fit == DESCENT and wanted is not None and wanted.batches is None and wanted.epsilon is None
         )
 
+    @property
+    def agrees_on_sizes(self) -> bool:
+        """Whether each member states a size as it joins, which bounds the cases that it may declare."""
+        return self.by_descent and (self.rules or 0) >= RULES_10.version
+
     def document(self) -> dict[str, Any]:
         """Return the JSON object; earlier releases refuse `fit` and `rules`, so these may be missing."""
         fit = DESCENT if self.by_descent else None
@@ -71,7 +76,7 @@ class RiskDecisions(Settings):
             self,
             fit=fit,
             stated_cases=None,
-            rules=RULES_9.version if founded is None else _named_rules(founded),
+            rules=RULES_10.version if founded is None else _named_rules(founded),
         )
 
     def in_force(self, config: FederationConfig, members: int) -> Self:

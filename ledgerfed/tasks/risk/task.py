@@ -28,8 +28,9 @@ from ledgerfed.node.runtime.task import Recorder, Seat, Task
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.risk_rule import Rule
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.risk import data_use, init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps
@@ -37,9 +38,11 @@ from ledgerfed.tasks.risk.founding import decisions_of, outcomes_source, settled
 from ledgerfed.tasks.risk.lines import read_decisions, risk_lines
 from ledgerfed.tasks.risk.member import RiskMember, open_risk
 from ledgerfed.tasks.risk.model.boosted_rules import propose_rules
+from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.noise_defaults import fewest_noisy
 from ledgerfed.tasks.risk.options import GROUPS, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
+from ledgerfed.tasks.risk.sizes import size_for
 from ledgerfed.tasks.table_task import require_no_client, require_table
 
 
@@ -130,11 +133,15 @@ class RiskPrediction(Task):
         places, hidden = resolved_places(site.modalities), settings.privacy is not None
         told_files(site.home, source, places, basis, site.tell, hidden=hidden)
 
+    def stake(self, site: Site, settings: RiskDecisions) -> DeclaredSize | None:
+        if not settings.agrees_on_sizes:
+            return None
+        return DeclaredSize(size_for(len(_read_cohort(site, settings.require_basis()))))
+
     def rules(self, site: Site, settings: RiskDecisions, most: int) -> tuple[Rule, ...]:
         if not (basis := settings.require_basis()).rules:
             return ()
-        source, places = outcomes_source(site.source).resolved(), resolved_places(site.modalities)
-        return propose_rules(basis, own_cohort(source, places, basis, work_in(site.home, site.tell)), most)
+        return propose_rules(basis, _read_cohort(site, basis), most)
 
     def data_use(self, config: FederationConfig) -> DataUse:
         return data_use.data_use(config)
@@ -177,6 +184,11 @@ class RiskPrediction(Task):
 
     def open(self, home: Path) -> RiskMember:
         return open_risk(home)
+
+
+def _read_cohort(site: Site, basis: RiskBasis) -> Cohort:
+    source, places = outcomes_source(site.source).resolved(), resolved_places(site.modalities)
+    return own_cohort(source, places, basis, work_in(site.home, site.tell))
 
 
 def _settled(home: Path, founder: Founder) -> RiskDecisions:

@@ -37,7 +37,7 @@ NODES, FIRST = 5, 80
 class Clinics:
     """Five nodes, four of them holders; each has the `FIRST` of its patients, and a fit has three sums."""
 
-    def __init__(self, new_world, nodes=NODES):
+    def __init__(self, new_world, nodes=NODES, sizes=()):
         self.basis, self.all = cohorts(*sites(nodes, 160), nonlinear=False)
         self.rows = {index: self.first(index, FIRST) for index in range(nodes)}
         self.now = time.time()
@@ -45,7 +45,8 @@ class Clinics:
         def hidden(small):
             config = risk_configuration("clinics", self.basis, nodes)
             config = replace(config, windows=small.windows, committee=(0, 1, 2, 3))
-            return with_privacy(config, SecureSum(batches=1, rows=1, min_cases=3, steps=2))
+            config = with_privacy(config, SecureSum(batches=1, rows=1, min_cases=3, steps=2))
+            return replace(config, sizes=sizes)
 
         tasks = dict.fromkeys(range(nodes), self._task)
         self.world = new_world(configure=hidden, nodes=nodes, tasks=tasks, owner=OWNER.address)
@@ -117,6 +118,21 @@ def test_a_refit_waits_for_enough_new_outcomes_and_a_correction_waits_for_it(new
     clinics.rows[1] = clinics.first(1, 160)
     clinics.play(3)
     assert (clinics.descent.number, clinics.descent.cases) == (2, (160, 160, 120, 80, 80))
+    assert clinics.stays_idle()
+
+
+def test_a_member_beyond_its_size_is_admitted_and_told_and_a_new_size_brings_a_refit(new_world):
+    clinics = Clinics(new_world, sizes=(128, 128, 128, FIRST, 32))
+    clinics.play(3)
+    assert (clinics.descent.stage, clinics.descent.cases) == (Stage.DONE, (80, 80, 80, 80, 32))
+    assert clinics.said(4).count("has 80 cases, and its agreed size allows 32") == 1
+    assert "agreed size" not in clinics.said(3)
+    assert clinics.stays_idle()
+
+    clinics.world.announce(replace(clinics.world.config, sizes=(128,) * 5), {})
+    clinics.play(3)
+    assert (clinics.descent.number, clinics.descent.cases) == (2, (80,) * 5)
+    assert "refit" not in clinics.said(3)
     assert clinics.stays_idle()
 
 

@@ -33,8 +33,8 @@ class ProvedWalk(SumWalk):
 
     reversed: Collection[int] = ()
 
-    def __init__(self, privacy: SecureSum = TWO_STEPS) -> None:
-        super().__init__(of_risks(privacy))
+    def __init__(self, privacy: SecureSum = TWO_STEPS, sizes: tuple[int, ...] = ()) -> None:
+        super().__init__(replace(of_risks(privacy), sizes=sizes))
         self.directions: dict[int, tuple[tuple[int, ...], bytes]] = {}
 
     @property

@@ -237,7 +237,7 @@ def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> 
         how_often=use.how_often,
         readers=(
             *_insiders(configs, [members for _, members, _ in sizes]),
-            *_outsiders(has_sizes=bool(configs[0].roster)),
+            *_outsiders(has_sizes=bool(configs[0].roster), bounds_cases=configs[0].bounds_cases),
         ),
         sizes=tuple(_size(*size) for size in sizes),
         limits=(*_limits(outline), _FOR_GOOD),
@@ -329,13 +329,17 @@ def _colluders(count: int, members: int) -> str:
     return f"{count} committee members who collude"
 
 
-def _outsiders(*, has_sizes: bool) -> Iterator[Reader]:
-    size = "; for a plan of sums also each site's size, by default its rows rounded up to a power of two"
+def _outsiders(*, has_sizes: bool, bounds_cases: bool = False) -> Iterator[Reader]:
+    size = ""
+    if has_sizes:
+        size = "; for a plan of sums also each site's size, by default its rows rounded up to a power of two"
+    elif bounds_cases:
+        size = "; also each site's size, which tells its number of cases to a factor of two"
     yield Reader(
         "consortium",
         "the consortium's other members, also those who decline",
         "the proposal with its settings, each site's answer with its reason, and the sender, size and time "
-        f"of the study's messages, which are encrypted for its members{size * has_sizes}",
+        f"of the study's messages, which are encrypted for its members{size}",
     )
     yield Reader("relays", "relays", "no more than those other members")
     yield Reader(

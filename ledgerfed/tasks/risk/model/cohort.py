@@ -16,7 +16,7 @@ from ledgerfed.data.modalities.same_ids import merged_note, spellings
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.versions import RULES_9, Rules
+from ledgerfed.protocol.versions import RULES_10, Rules
 from ledgerfed.tasks.risk.model.baseline import intercept_terms
 from ledgerfed.tasks.risk.model.checks import Variable, leaks, without
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed, confirmed_ranges
@@ -56,7 +56,7 @@ class Cohort:
     notes: tuple[str, ...] = ()
     recorded: Design | None = None
     confirmed: tuple[Confirmed, ...] = ()
-    rules: Rules = RULES_9
+    rules: Rules = RULES_10
 
     def __len__(self) -> int:
         return len(self.y)
@@ -125,7 +125,7 @@ class Cohort:
         return replace(self, y=1 - self.y)
 
 
-def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK, rules: Rules = RULES_9) -> Cohort:
+def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK, rules: Rules = RULES_10) -> Cohort:
     """Read and encode a member's sources; InvalidValueError: one cannot be used."""
     data = joined_by(basis, data)
     tables = read_tables(data.modalities, data.id_col, data.time_col, settings=settings_of(basis.encodings))
@@ -155,7 +155,7 @@ def cohort_of(
     encoded: Mapping[str, Encoded],
     origins: Mapping[str, str],
     confirmed: Collection[str] = (),
-    rules: Rules = RULES_9,
+    rules: Rules = RULES_10,
 ) -> Cohort:
     """Return the cohort of one member's encoded cases; `origins` name its tables in notes.
 

@@ -5,6 +5,7 @@ Rules:
 - the noise follows from the member's secret, the state of the fit and the count of its answers. So it is new
   in every sum, also in one that repeats a question;
 - a member with most of its patients retired joins no fit: it would replace a model of many by one of few;
+- a member with more cases than its agreed size declares that size. All its cases enter, each for less;
 - in the test, a member declares the highest level that it can prove.
 
 Internal: it may change in any release.
@@ -100,20 +101,23 @@ class DescentSums:
         if descent.limit:
             used, basis = widened(used, basis, descent.limit)
         rows, seed, whitening = used.rows(basis), self._seed(descent, patients), Whitening.of(basis, descent)
+        most = before.config.most_cases(start.index)
         if descent.stage is Stage.DIRECTIONS:
             values, votes = direction_of(used, rows, basis, seed, whitening)
             of_columns = _votes_on_columns(used, basis) if asks_about_columns(before) else ()
-            return Summand(values, len(used), patients.spends(), (*votes, *of_columns))
+            return Summand(values, min(len(used), most), patients.spends(), (*votes, *of_columns))
         cases = descent.cases_of(start.index)
         if descent.stage is Stage.SKETCH:
             return Summand(tuple(sketch_numbers(used, basis, descent, cases, seed)), cases, patients.spends())
         allowed = Allowance.of(descent, cases)
         theta = np.ldexp(np.array(descent.theta, np.float64), -before.base.theta.scale)
-        share = allowed.cases / cases
+        true_cases = len(used) if len(used) > most else cases
+        share = allowed.cases / true_cases
         values = gradient_of(
             used, rows, basis, theta=theta, share=share, allowed=allowed, seed=seed, whitening=whitening
         )
         events = events_of(used, seed if descent.number > 1 else None) if is_last_step(before) else 0
+        events = round(events * cases / true_cases)
         level = (level_of(descent, start.tested),) if descent.stage is Stage.TEST and start.tested else ()
         averaged = descent.steps - (before.privacy.steps or 1) // 2
         if averaged > 0:  # the model will be this mean, with one more step in it

@@ -24,7 +24,7 @@ from ledgerfed.data.modalities.outcomes import Outcomes
 from ledgerfed.data.series.arrays import Floats
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.risk_basis import AUTO, FLAG_SCALE, Column, Point, Shape, regime_in_words
-from ledgerfed.protocol.versions import RULES_9
+from ledgerfed.protocol.versions import RULES_10
 from ledgerfed.tasks.risk.model.checks import FAR, LEVELS, Variable, off_by_a_factor
 from ledgerfed.tasks.risk.model.offers import Offer
 from ledgerfed.tasks.risk.model.operating_points import FEWEST_CASES, candidates_of
@@ -128,7 +128,7 @@ def _in_other_units(founding: Founding, columns: Sequence[Column]) -> Iterator[V
         encoded = {
             n: replace(e, values=e.values[own], present=e.present[own]) for n, e in founding.encoded.items()
         }
-        missing = counted_as_missing(levels_among(columns, encoded), RULES_9)
+        missing = counted_as_missing(levels_among(columns, encoded), RULES_10)
         yield from (one.variable for one in missing if one.conversion)
 
 

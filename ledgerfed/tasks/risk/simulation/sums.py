@@ -29,6 +29,7 @@ from ledgerfed.tasks.risk.model.noise import noise_terms
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.tasks.risk.options import ONE_PASS, require_fit
 from ledgerfed.tasks.risk.simulation.rounds import Given, RiskRounds, last_fit, uncertified
+from ledgerfed.tasks.risk.sizes import size_for
 from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
 
 
@@ -80,7 +81,9 @@ class Hidden:
         usual = risk_privacy(basis, cases, patients, self.batches, events=events)
         if self.noise is None:
             wanted = SecureSettings(batches=self.batches)
-            return with_risk_sums(config, wanted, usual, units, by_descent=not self.one_pass)
+            config = with_risk_sums(config, wanted, usual, units, by_descent=not self.one_pass)
+            sizes = tuple(size_for(len(cohort)) for cohort in cohorts.values())
+            return replace(config, sizes=sizes) if config.bounds_cases else config
         return with_noise(SecureSettings().applied(config, usual), self.noise, len(cohorts))
 
 
