@@ -53,7 +53,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "consensus.secure.rules": {
         "consensus.secure.rules": "Before=BatchStart After=BatchResult Opened=OpenedTotal"
     },
-    "consensus.vector.decision": {"consensus.vector.judging": "AGAINST_PROGRESS"},
+    "consensus.vector.decision": {"consensus.vector.measures": "AGAINST_PROGRESS"},
     "data.datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "data.datasets.health": "load_health_patients load_health_wards",

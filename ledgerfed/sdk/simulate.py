@@ -88,6 +88,7 @@ def simulate(
     client: str | None = None,
     options: Mapping[str, Any] | None = None,
     sizes: Mapping[Any, int] | str | None = None,
+    exempt: Sequence[Any] = (),
     topology: str = FULL,
     degree: int = DEGREE,
     **plan: Any,
@@ -131,7 +132,7 @@ def simulate(
         client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
             for 20 rounds. It needs the extra `torch`.
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
-        sizes, topology, degree, plan: how the Transformer's rounds go, as for `simulate_network`; `plan` are
+        sizes, exempt, topology, degree, plan: the Transformer's rounds, as for `simulate_network`; `plan` are
             a network's settings, such as `rule` and `optimizer`.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
@@ -146,7 +147,7 @@ def simulate(
     byzantine = checked_byzantine(byzantine, ATTACKS)
     home = workspace_of(workspace)
     ledger = home is not None
-    round_options = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
+    round_options = RoundOptions.chosen(sizes=sizes, exempt=exempt, topology=topology, degree=degree, **plan)
     play_client = _play_client(client, options, round_options)
     if play_client is not None:
         _require_simple_rounds(byzantine, privacy, ledger=ledger)
@@ -221,6 +222,8 @@ def _require_no_round_options(round_options: RoundOptions) -> None:
     given = round_options.plan.as_written()
     if round_options.sizes is not None:
         given["sizes"] = round_options.sizes
+    if round_options.exempt:
+        given["exempt"] = list(round_options.exempt)
     if round_options.links.topology != FULL:
         given["topology"] = round_options.links.topology
     if round_options.links.degree != DEGREE:

@@ -14,7 +14,7 @@ from typing import Final
 
 from ledgerfed.consensus.draw import FIRST_CLAIM
 from ledgerfed.consensus.vector.direction import LEAD_FLOOR, PROGRESS_FLOOR
-from ledgerfed.consensus.vector.harm import SET_ASIDE
+from ledgerfed.consensus.vector.findings import SET_ASIDE
 from ledgerfed.limits import some_of
 from ledgerfed.membership.size_notes import MemberSize, giants_in_words
 from ledgerfed.protocol.manifest import Manifest, Verdict
@@ -100,7 +100,7 @@ def why_unearned(verdict: Verdict) -> str | None:
 
 
 def was_excused(verdict: Verdict) -> bool:
-    """Return whether an update was admitted although V7 or V8 would reject it (`consensus.vector.unlike`)."""
+    """Return whether an update was admitted although V7 or V8 would reject it (`consensus.vector.apart`)."""
     return verdict.admitted and dict(verdict.measures).get("unlike") == 1
 
 

@@ -4,8 +4,8 @@ Rules:
 - `min_updates` updates with influence must pass the gates V1-V6;
 - an update that brings nothing new (`consensus.vector.novelty`) has no influence in the round, and so no
   weight. If it is admitted, it has the quality 0; from rules 8 its author's reputation stays as it is;
-- V7 and V8 judge the updates (`consensus.vector.harm`). Before rules 8 they are those of
-  `consensus.vector.judging`, from which members with unlike data are excused (`consensus.vector.unlike`);
+- V7 and V8 judge the updates (`consensus.vector.harm`). For a plain loss they are those of
+  `consensus.vector.plain`;
 - the admitted updates must hold more than half of the influence. `consensus.vector.weights` weighs them;
 - a new update with a credible claim (`consensus.vector.sizes`) has full quality: a member that is unlike the
   others may get less weight, but no bad name.
@@ -23,15 +23,16 @@ from math import isqrt
 from ledgerfed.consensus.draw import FIRST_CLAIM
 from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, last_measures, measured
 from ledgerfed.consensus.scores import ScorerWeights
+from ledgerfed.consensus.vector import harm
 from ledgerfed.consensus.vector.course import Bearing
-from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.harm import SET_ASIDE, Findings, findings
-from ledgerfed.consensus.vector.judging import judged
+from ledgerfed.consensus.vector.findings import SET_ASIDE, Findings
+from ledgerfed.consensus.vector.gates import has_refitted_scores, vector_of
 from ledgerfed.consensus.vector.next_model import next_shards
 from ledgerfed.consensus.vector.novelty import UNCONFIRMED
+from ledgerfed.consensus.vector.plain import harm as plain_harm
+from ledgerfed.consensus.vector.plain import judging
 from ledgerfed.consensus.vector.sizes import agreed_size, first_claim, ordinary_size, overclaims, unlocked
 from ledgerfed.consensus.vector.survey import Survey, survey
-from ledgerfed.consensus.vector.unlike import unlike
 from ledgerfed.consensus.vector.weights import (
     Leeway,
     Usual,
@@ -57,7 +58,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         raise _aborted(f"{len(passed)} updates passed the gates, {needed} are needed", verdicts)
     claims, seen = {c.index: vector_of(c).n_samples for c in passed}, survey(given, passed)
     passed, course, bearings, usual = [*seen.passed], seen.course, seen.bearings, seen.usual
-    result = (findings if given.rules.needs_harm else _earlier_findings)(given, seen, scorer_weights)
+    result = _findings(given, seen, scorer_weights)
     found, apart, influence = result.verdicts, result.unlike, usual.influence
     admitted = [c for c in passed if found[c.index].admitted]
     if 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values()):
@@ -81,6 +82,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         verdicts[c.index] = _with(replace(found[c.index], weight=weights.get(c.index, 0)), more)
     if given.rules.needs_harm:
         verdicts = [_with(v, _kept(given, v.index, bearings.get(v.index), result)) for v in verdicts]
+    if has_refitted_scores(given.config):
+        verdicts = [v if v.index in found else _with(v, harm.kept_record(given, v.index)) for v in verdicts]
     require_weight(tuple(verdicts))
     shards = next_shards(given, admitted, weights, rule)
     model = _model(given, weights, tuple(map(keccak, shards)))
@@ -94,14 +97,13 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     return Decision(tuple(verdicts), qualities, model, aggregation=rule, shards=shards, unjudged=unjudged)
 
 
-def _earlier_findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> Findings:
-    """Return what the gates V7 and V8 of rules 6 and 7 find."""
-    found = {
-        c.index: judged(given, c, seen.usual, seen.directions[c.index], scorer_weights) for c in seen.passed
-    }
-    apart = unlike(given, found, seen.bearings, seen.usual.influence)
-    found |= {index: replace(found[index], reason=Reason.ADMITTED) for index in apart.excused}
-    return Findings(found, apart, frozenset(i for i, verdict in found.items() if (verdict.score or 0) >= 0))
+def _findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> Findings:
+    """Return what the federation's gates V7 and V8 find."""
+    if has_refitted_scores(given.config):
+        return harm.findings(given, seen, scorer_weights)
+    if given.rules.needs_harm:
+        return plain_harm.findings(given, seen, scorer_weights)
+    return judging.findings(given, seen, scorer_weights)
 
 
 def _kept(given: RoundInput, index: int, bearing: Bearing | None, result: Findings) -> dict[str, int]:

@@ -40,7 +40,7 @@ VOTES: Final = 16
 class Direction:
     """An update's Q16 shares of agreement with the `progress` and with the `lead`, and the gate's finding.
 
-    A reversed update `is_backwards` if it is also long, and undoes the progress (`consensus.vector.judging`).
+    A reversed update `is_backwards` if it is also long, and undoes the progress (`vector.measures`).
     """
 
     progress: int = 0

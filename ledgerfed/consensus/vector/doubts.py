@@ -1,15 +1,12 @@
-"""Which updates of a network raise a doubt, and which of them validators score; from rules 8.
+"""Which updates of a network raise a doubt, before any score; from rules 8.
 
-An update that raises none needs no evaluation. Rules:
+Rules:
 - an update **climbs** if its author asks for more of a step after the model has taken it, while the usual
   member asks for less (`consensus.vector.course`). Descent on a loss gives the opposite, however
   unlike the data are;
-- it is **doubtful** if it is reversed or longer than its limit (`consensus.vector.judging`). That of a major
-  member (`consensus.vector.sizes`) counts as reversed only while it climbs;
-- it is **large** if its examples count for more than `sample_cap` times the usual number;
-- doubtful and large updates are scored, in the order of a lot that favours those that would move the model
-  most and have waited longest. The lot follows from the sealed leaves, so no author knows it in time;
-- if there is none, every second round scores one update by that lot.
+- it is **doubtful** if it is reversed or longer than its limit (`consensus.vector.measures`). That of a
+  major member (`consensus.vector.sizes`) counts as reversed only while it climbs;
+- it is **large** if its examples count for more than `sample_cap` times the usual number.
 
 Internal: it may change in any release.
 """
@@ -21,20 +18,16 @@ from dataclasses import dataclass
 from math import isqrt
 from typing import Final
 
-from ledgerfed.consensus.round_input import Candidate, RoundInput, last_measures, order_key
+from ledgerfed.consensus.round_input import Candidate, RoundInput, last_measures
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.judging import norm_limit
+from ledgerfed.consensus.vector.measures import norm_limit
 from ledgerfed.consensus.vector.survey import Survey
-from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.score import ONE, weighted_median
 
-CLIMBED, LAST_SCORE, WAITED = "climbed", "last_score", "waited"
-"""The measures with the rounds in a row that an update's author has climbed, with its newest score, and with
-the rounds since that."""
+CLIMBED: Final = "climbed"
+"""The measure with the rounds in a row that an update's author has climbed."""
 PERSISTENT: Final = 4
 """So many climbs in a row are no chance."""
-LONGEST_WAIT: Final = 8
-"""An older score is forgotten."""
 _CLEARLY: Final = 8
 """A climb exceeds the usual descent over this."""
 
@@ -75,22 +68,3 @@ def doubts(given: RoundInput, found: Survey) -> Mapping[int, Doubt]:
         )
 
     return {c.index: of(c) for c in found.passed}
-
-
-def to_be_scored(given: RoundInput, found: Survey) -> tuple[list[int], list[int]]:
-    """Return the updates that need a score, the most urgent first, and the others that have influence."""
-    against, leaves = doubts(given, found), b"".join(one.leaf for one in given.evidence.leaves)
-    seed = keccak(word(given.evidence.round) + leaves)
-
-    def urgency(c: Candidate) -> int:
-        waited = last_measures(given, c.index).get(WAITED, LONGEST_WAIT) + 1
-        lot = int.from_bytes(order_key(seed, c.index)[:4])
-        return waited * vector_of(c).n_samples * isqrt(c.square) * lot
-
-    ordered = [c.index for c in sorted(found.passed, key=urgency, reverse=True)]
-    ordered = [index for index in ordered if not against[index].is_no_descent]
-    needy = [index for index in ordered if against[index].is_doubtful or against[index].is_large]
-    plain = [index for index in ordered if index not in needy and found.usual.influence[index]]
-    if not needy and given.evidence.round % 2:
-        return plain[:1], plain[1:]
-    return needy, plain

@@ -31,7 +31,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.network_basis import REFITTED, read_network_basis
 from ledgerfed.protocol.update import AnyUpdate
 from ledgerfed.protocol.vector import VectorUpdate
 
@@ -39,6 +39,11 @@ from ledgerfed.protocol.vector import VectorUpdate
 def shard_limit(config: FederationConfig) -> int:
     """Return the most bytes of a shard of this federation's models and updates."""
     return max_shard_bytes(min(read_network_basis(config.basis).shard_size, config.width))
+
+
+def has_refitted_scores(config: FederationConfig) -> bool:
+    """Return whether validators score by a refitted loss."""
+    return config.training is not None and config.training.scoring_loss == REFITTED
 
 
 def shards_of(candidate: Candidate) -> tuple[bytes, ...]:

@@ -1,171 +1,120 @@
-"""The gates V7 and V8 of the scheme `vector` from rules 8: a rejection needs a broken rule or measured harm.
+"""The gates V7 and V8 of a network whose validators score by a refitted loss.
 
-Members with unlike data point against each other, so a direction alone rejects nothing. The words in bold are
-those of `consensus.vector.doubts`. Rules:
-- V7 rejects an update whose author has **climbed** PERSISTENT times in a row, or half as often if it is
-  reversed;
-- an update that was not scored has its author's last score, for LONGEST_WAIT rounds. A score is no lower than
-  more than f validators have said;
-- an update **descends** if its response is negative, and it is not straight against the model's progress
-  (`consensus.vector.unlike`). Under `top_k` nothing shows that;
-- V8 rejects an update that is scored below `score_floor`, a **doubtful** one below minus `regret_limit`, and
-  a reversed one below HARMLESS unless it descends;
-- any other reversed update is **set aside**, unless it descends and is harmless: it has no weight,
-  and its author's reputation stays as it is. V7 rejects it if earlier rejections gave its author a bad name;
-- if a small member's update descends, and is the only doubtful one or far longer than all others, it **stands
-  apart**. It is not rejected, set aside or clipped;
-- a major member's update that is admitted with a harmful score is marked as unlike, so that results name it;
-- if the updates that are left hold no more than half of the influence, nothing is usual, and the gates
-  abstain. So they abort no round;
-- neither update of a pair (`RoundInput.is_pair`) is rejected or set aside.
-
-Before rules 9, a SHORT update descends in any direction, and one that descends needs no score if another has
-one.
+A score is minus the harm that a validator measured (`tasks.network.clients.harm_scores`). Rules:
+1. An update's harm in a round is the lower median over 2f or more other validators, so more than f of them
+   have found at least as much. In a committee of two or three, all others must have scored it.
+2. That harm, cut to the range from LEAST to MOST, makes a quarter of its author's running mean.
+3. A member is **harmful** once its mean exceeds LIMIT, and until the mean is down to 0.
+4. V8 rejects a harmful member's update, whatever its size, unless the members have exempted it by name.
+5. V7 rejects the update of a member that keeps climbing the loss (`consensus.vector.doubts`).
+6. Neither rejects the update that stands apart (`consensus.vector.apart`), if its loss is finite.
+7. Rejected updates are fewer than half, and have less than half of the influence; the worst go first. So the
+   gates abort no round, and reject neither of a pair.
+8. A member that sends no update keeps its record.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from math import isqrt
 from typing import Final
 
 from ledgerfed.consensus.collusion import scores_of
-from ledgerfed.consensus.round_input import Candidate, RoundInput, last_measures, measured
+from ledgerfed.consensus.round_input import RoundInput, last_measures, measured
 from ledgerfed.consensus.scores import ScorerWeights
-from ledgerfed.consensus.vector.direction import has_bad_name
-from ledgerfed.consensus.vector.doubts import CLIMBED, LAST_SCORE, LONGEST_WAIT, WAITED, Doubt, doubts
-from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.judging import with_scores
-from ledgerfed.consensus.vector.sizes import room
+from ledgerfed.consensus.vector.apart import standing_apart
+from ledgerfed.consensus.vector.doubts import CLIMBED, doubts
+from ledgerfed.consensus.vector.findings import Findings, Unlike
+from ledgerfed.consensus.vector.lot import WAITED, waited
+from ledgerfed.consensus.vector.measures import with_scores
+from ledgerfed.consensus.vector.sizes import exempt
 from ledgerfed.consensus.vector.survey import Survey
-from ledgerfed.consensus.vector.unlike import HOSTILE, Unlike
-from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.score import ONE, lower_median
 
-SET_ASIDE: Final = "set_aside"
-"""The measure of an update that is set aside."""
-HARMLESS: Final = -ONE // 20
-"""The lowest score of a harmless update: a loss about 5 % above that with an ordinary one."""
-SHORT: Final = 3 * ONE // 4
-"""An update is short below this share of the usual norm for its size."""
-SMALL: Final = 5
-"""Only a member with at most one over this of the examples stands apart, among at least so many."""
-APART: Final = 3 * ONE // 2
-"""How many times as long as any other an update is that stands apart."""
+HARM: Final = "harm"
+HARMFUL: Final = "harmful"
+"""The measures with a member's Q16 running mean, and with 1 while it is harmful."""
+LIMIT: Final = ONE // 50
+LEAST: Final = -LIMIT // 2
+"""Good rounds buy little credit for a harmful one."""
+MOST: Final = 8 * LIMIT
+"""One bad round is enough for a rejection, and is made up for in six good ones."""
 
 
 @dataclass(frozen=True, slots=True)
-class Findings:
-    """The `verdicts` without weights by index, the updates that are set `aside`, and those that are `unlike`.
+class _Record:
+    """A member's running `mean` of harm after the round, and the rounds since its last score."""
 
-    Agreed sizes count in full for the `harmless` ones. The `major` members that do not climb are not damped.
-    """
-
-    verdicts: dict[int, Verdict]
-    unlike: Unlike
-    harmless: frozenset[int]
-    aside: frozenset[int] = frozenset()
-    major: frozenset[int] = frozenset()
+    mean: int
+    is_harmful: bool
+    waited: int
 
 
-def findings(given: RoundInput, found: Survey, scorer_weights: ScorerWeights) -> Findings:
+def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> Findings:
     """Return what the gates V7 and V8 find."""
-    against, influence = doubts(given, found), found.usual.influence
-    verdicts = {c.index: _scored(given, found, c, against[c.index], scorer_weights) for c in found.passed}
-    scores = {index: dict(verdict.measures).get(LAST_SCORE) for index, verdict in verdicts.items()}
-    harmless = frozenset(index for index, score in scores.items() if score is not None and score >= HARMLESS)
-    major = frozenset(index for index in found.major if not against[index].climbed)
-    all_pass = Findings(verdicts, Unlike(frozenset()), harmless, major=major)
-    if given.is_pair(influence):
-        return all_pass
+    against = doubts(given, seen)
+    records = {index: _record(given, index) for index in against}
+    harmful = {index for index, record in records.items() if record.is_harmful} - exempt(given)  # rule 4
+    climbing = {index for index, doubt in against.items() if doubt.is_no_descent}  # rule 5
 
-    lengths = {c.index: isqrt(c.square) * ONE // room(given, c, found.usual.samples) for c in found.passed}
-    descending = {index for index in verdicts if _descends(given, found, index, lengths[index])}
-    passing = descending & harmless
-    if not given.rules.has_fewer_exceptions and any(v.score is not None for v in verdicts.values()):
-        passing |= {index for index in descending if scores[index] is None}
-    suspects = {index for index in verdicts if against[index].is_reversed} - passing
-    reasons = {
-        index: reason
-        for index, verdict in verdicts.items()
-        if (reason := _reason(given, verdict, against[index], index in descending, index in suspects))
-    }
-
-    spared = _standing_apart(found, against, {i: lengths[i] for i in lengths if influence[i]})
-    if spared is None or spared not in descending or scores[spared] == -ONE:
+    spared = standing_apart(given, seen, against)  # rule 6
+    if spared is not None and _harm_in_round(given, spared) == ONE:
         spared = None
-    excused = frozenset(index for index in (*reasons, *suspects) if index == spared)
-    out = {*reasons, *suspects} - excused
-    if 2 * sum(influence[index] for index in out) >= sum(influence.values()):
-        return all_pass
-    rejected = {index: replace(verdicts[index], reason=why) for index, why in reasons.items() if index in out}
-    aside = frozenset(out - reasons.keys())
-    excused |= {index for index in major - out - harmless if scores[index] is not None}
-    return Findings(verdicts | rejected, Unlike(excused, spared), harmless, aside, major)
+    suspects = [index for index in harmful | climbing if index != spared]
+    suspects.sort(key=lambda index: (index not in climbing, -records[index].mean, index))
+    rejected = _minority(suspects, seen.usual.influence)
+
+    verdicts = {}
+    for candidate in seen.passed:
+        index, record = candidate.index, records[candidate.index]
+        verdict = with_scores(given, candidate, seen.usual, seen.directions[index], scorer_weights)
+        measures = dict(verdict.measures) | {
+            CLIMBED: against[index].climbed,
+            HARM: record.mean,
+            HARMFUL: int(record.is_harmful),
+            WAITED: record.waited,
+        }
+        if index in rejected:
+            verdict = replace(verdict, reason=Reason.REVERSED if index in climbing else Reason.LOW_SCORE)
+        verdicts[index] = replace(verdict, measures=measured(measures))
+    unlike = Unlike(excused=frozenset(), spared=spared)
+    return Findings(verdicts, unlike, harmless=frozenset(records.keys() - harmful), major=seen.major)
 
 
-def _scored(given: RoundInput, found: Survey, c: Candidate, doubt: Doubt, weights: ScorerWeights) -> Verdict:
-    """Return the verdict that admits an update, with its score and what the next round must remember."""
-    verdict = with_scores(given, c, found.usual, found.directions[c.index], weights)
-    if _has_one_judge(given, c.index):
-        verdict = replace(verdict, score=None, heard=())
-    kept = _remembered(given, verdict) | {CLIMBED: doubt.climbed}
-    return replace(verdict, measures=measured(dict(verdict.measures) | kept))
+def kept_record(given: RoundInput, index: int) -> dict[str, int]:
+    """Return the measures that a member keeps in a round in which the gates do not judge it (rule 8)."""
+    last = last_measures(given, index)
+    return {name: last[name] for name in (HARM, HARMFUL, WAITED) if name in last}
 
 
-def _reason(
-    given: RoundInput, verdict: Verdict, doubt: Doubt, descends: bool, is_suspect: bool
-) -> Reason | None:
-    """Return why an update is rejected, if it is; a suspect one is otherwise set aside."""
-    if doubt.is_no_descent:
-        return Reason.REVERSED
-    score = dict(verdict.measures).get(LAST_SCORE)
-    score_counts = verdict.score is not None or doubt.is_doubtful
-    if score is not None and score_counts and score < _floor(given, doubt, descends=descends):
-        return Reason.LOW_SCORE
-    return Reason.REVERSED if is_suspect and has_bad_name(given, verdict.index) else None
+def _harm_in_round(given: RoundInput, index: int) -> int | None:
+    """Return the harm of a member's update; None if too few have scored it (rule 1)."""
+    config = given.config
+    harms = [-score for score in scores_of(given, index).values()]
+    needed = len(set(config.committee) - {index}) if config.is_unanimous else 2 * config.faults
+    return lower_median(harms) if harms and len(harms) >= needed else None
 
 
-def _descends(given: RoundInput, found: Survey, index: int, length: int) -> bool:
-    """Return whether an update looks like descent on a loss; error feedback makes any response negative."""
-    bearing, training = found.bearings[index], given.config.training
-    is_short = length * ONE < SHORT * found.usual.norm and not given.rules.has_fewer_exceptions
-    is_dense = training is not None and training.top_k == ONE
-    return is_dense and bearing.response < 0 and (is_short or bearing.cosine > HOSTILE)
+def _record(given: RoundInput, index: int) -> _Record:
+    """Return a member's record with this round's harm (rules 2 and 3)."""
+    last = last_measures(given, index)
+    mean = last.get(HARM, 0)
+    harm = _harm_in_round(given, index)
+    if harm is not None:
+        mean = (3 * mean + max(LEAST, min(MOST, harm))) // 4
+    limit = 0 if last.get(HARMFUL) else LIMIT
+    return _Record(mean, is_harmful=mean > limit, waited=waited(given, index) if harm is None else 0)
 
 
-def _floor(given: RoundInput, doubt: Doubt, *, descends: bool) -> int:
-    """Return the lowest score with which an update is admitted."""
-    if doubt.is_reversed and not descends:
-        return HARMLESS
-    return -given.config.gates.regret_limit if doubt.is_doubtful else given.config.gates.score_floor
-
-
-def _has_one_judge(given: RoundInput, index: int) -> bool:
-    """Return whether, in a committee of two or three, one has scored an update that another has not."""
-    others = {*given.config.committee} - {index}
-    return given.config.is_unanimous and scores_of(given, index).keys() != others
-
-
-def _remembered(given: RoundInput, verdict: Verdict) -> dict[str, int]:
-    """Return the author's newest score and its age, as measures; none if it has no recent one."""
-    if verdict.score is not None:
-        said = sorted(scores_of(given, verdict.index).values())
-        return {LAST_SCORE: max(verdict.score, said[: given.config.faults + 1][-1]), WAITED: 0}
-    last = last_measures(given, verdict.index)
-    if last.get(WAITED, LONGEST_WAIT) >= LONGEST_WAIT:
-        return {}
-    return {LAST_SCORE: last[LAST_SCORE], WAITED: last[WAITED] + 1}
-
-
-def _standing_apart(found: Survey, against: Mapping[int, Doubt], lengths: Mapping[int, int]) -> int | None:
-    """Return the update that stands apart if it descends; `lengths` are the norms over their room."""
-    doubtful = [index for index in lengths if against[index].is_doubtful]
-    one = max(doubtful or lengths, key=lambda index: (lengths[index], index))
-    is_longest = all(lengths[one] * ONE >= APART * lengths[other] for other in lengths if other != one)
-    examples = {c.index: vector_of(c).n_samples for c in found.passed}
-    is_small = len(lengths) >= SMALL and SMALL * examples[one] <= sum(examples.values())
-    return one if is_small and (doubtful == [one] or (is_longest and not doubtful)) else None
+def _minority(suspects: Sequence[int], influence: Mapping[int, int]) -> set[int]:
+    """Return those of the `suspects`, taken in their order, that stay a minority (rule 7)."""
+    rejected: set[int] = set()
+    for suspect in suspects:
+        more = rejected | {suspect}
+        are_few = 2 * len(more) < len(influence)
+        if are_few and 2 * sum(influence[index] for index in more) < sum(influence.values()):
+            rejected = more
+    return rejected

@@ -9,8 +9,8 @@ Rules:
 - they all count for its weight if its update is harmless. Otherwise they count up to `sample_cap`
   times the usual number, or times the mean of what the others count with. So a giant that harms the others
   does not outweigh them, and a large member with unlike data keeps its share;
-- from rules 9, a member with more than a third of the round's examples is **major**. Rules that count members
-  would take it for an outlier, although it is much of the data;
+- under rules 9, a member with more than a third of the round's examples is **major**. Rules that count
+  members would take it for an outlier. From rules 10, only a member that is exempt by name is major;
 - a claim beyond BEYOND_AGREED times the agreed size, or without one BEYOND_USUAL times the usual number, is
   not credible, and its update earns nothing;
 - without `step_memory` no size is agreed, and every claim is credible.
@@ -61,10 +61,15 @@ def within_size(given: RoundInput, candidate: Candidate) -> Candidate:
     )
 
 
+def exempt(given: RoundInput) -> frozenset[int]:
+    """Return the members that the configuration exempts by name."""
+    return frozenset(() if given.config.training is None else given.config.training.exempt)
+
+
 def major(given: RoundInput, passed: Sequence[Candidate]) -> frozenset[int]:
     """Return the major members among updates that are `within_size`."""
     if not given.rules.spares_major_sites:
-        return frozenset()
+        return exempt(given) & {c.index for c in passed}
     examples = {c.index: vector_of(c).n_samples for c in passed}
     total = sum(examples.values())
     return frozenset(i for i, count in examples.items() if 3 * count > total and agreed_size(given, i))

@@ -14,7 +14,7 @@ from functools import lru_cache
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.vector.course import Bearing, Course
 from ledgerfed.consensus.vector.direction import Direction
-from ledgerfed.consensus.vector.judging import reversals
+from ledgerfed.consensus.vector.measures import reversals
 from ledgerfed.consensus.vector.running import Statistics
 from ledgerfed.consensus.vector.sizes import major, within_size
 from ledgerfed.consensus.vector.weights import Usual, for_a_pair, usual_of

@@ -15,7 +15,7 @@ Rules:
 - centered clipping gives a major member (`consensus.vector.sizes`) the largest part, unless it climbs;
 - unlocked examples count in full. Among three or more, that raises no share beyond the sum of all but the two
   largest, which is less than half; before rules 8, nor beyond a third;
-- under the mean and centered clipping, the spared update (`consensus.vector.unlike`) has at least the weight
+- under the mean and centered clipping, the spared update (`consensus.vector.apart`) has at least the weight
   that its share gives without rule and clipping, as long as it moves the model by at most LONGEST_PULL of the
   usual norm. A third of the members can do as much together;
 - a rule by coordinate gives each update one vote. Its weight is the clipping times that discount times its

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -24,18 +24,16 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.membership.vector_plan import TURNED_OFF, NetworkPlan
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.storage.directory import BASIS, BLOCK_SECONDS, founded
-from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.model import vector_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.network.clients.client_calls import Array
 from ledgerfed.tasks.network.clients.clients import ClientLearner, basis_of, found, to_arrays
 from ledgerfed.tasks.network.clients.distillation import found_distillation
+from ledgerfed.tasks.network.clients.first_model import first_vector
 from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp, Survey
 from ledgerfed.tasks.network.clients.flower.learner import NO_DISTILLATION, NO_LOSS, first_model
-from ledgerfed.tasks.network.clients.learner import Vector
+from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS
 from ledgerfed.tasks.network.clients.public_set import read_public
-from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.own_config import config_of, try_config
 from ledgerfed.tasks.network.own_learners import loading
@@ -47,6 +45,7 @@ class Genesis:
     """What a founder's client begins with; `seconds` is how long it takes to evaluate that, if measured.
 
     `app` is set if the client is a Flower app, and `notes` say how the client was loaded.
+    `has_refitted_loss` says whether that evaluation gave one.
     """
 
     basis: NetworkBasis
@@ -54,6 +53,7 @@ class Genesis:
     seconds: float = 0.0
     app: Survey | None = None
     notes: tuple[str, ...] = ()
+    has_refitted_loss: bool = False
 
     @classmethod
     def of(cls, arrays: Mapping[str, Array]) -> Genesis:
@@ -89,10 +89,16 @@ def client_genesis(
         basis, shards = found(worker, builtin=builtin, config=config)
         if not timed:
             return Genesis(basis, tuple(shards))
-        vector = _first_vector(basis, shards)
+        vector = first_vector(basis, shards)
         began = time.monotonic()
-        ClientLearner(worker, basis, config).evaluate(vector, 1)
-        return Genesis(basis, tuple(shards), time.monotonic() - began, notes=worker.notes)
+        metrics = ClientLearner(worker, basis, config).evaluate(vector, 1).metrics
+        return Genesis(
+            basis,
+            tuple(shards),
+            time.monotonic() - began,
+            notes=worker.notes,
+            has_refitted_loss=REFITTED_LOSS in metrics,
+        )
 
 
 def _app_genesis(worker: WorkerClient, client: OwnClient, *, timed: bool) -> Genesis:
@@ -103,16 +109,16 @@ def _app_genesis(worker: WorkerClient, client: OwnClient, *, timed: bool) -> Gen
     genesis = Genesis(basis, tuple(shards), app=survey, notes=worker.notes)
     if not timed:
         return genesis
-    model = to_arrays(basis.tensors, _first_vector(basis, shards))
+    model = to_arrays(basis.tensors, first_vector(basis, shards))
     began = time.monotonic()
-    has_loss = not math.isnan(app.evaluate(member, 1, model).loss)
-    notes = genesis.notes if has_loss else (*genesis.notes, NO_LOSS)
-    return replace(genesis, seconds=time.monotonic() - began, notes=notes)
-
-
-def _first_vector(basis: NetworkBasis, shards: Sequence[bytes]) -> Vector:
-    model = vector_model(basis.hash(), 0, basis.size, basis.initial)
-    return read_model(basis, model, {keccak(shard): shard for shard in shards}.__getitem__)
+    evaluated = app.evaluate(member, 1, model)
+    notes = (*genesis.notes, NO_LOSS) if math.isnan(evaluated.loss) else genesis.notes
+    return replace(
+        genesis,
+        seconds=time.monotonic() - began,
+        notes=notes,
+        has_refitted_loss=REFITTED_LOSS in evaluated.metrics,
+    )
 
 
 def in_scratch(make: Callable[[Path], Genesis]) -> Genesis:

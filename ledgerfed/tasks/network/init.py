@@ -8,6 +8,7 @@ from math import ceil
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.audit.results.network_harm import PLAIN_LOSS
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.course_notes import draw_notes
 from ledgerfed.membership.founder_file import NO_TABLE, Founder
@@ -60,12 +61,17 @@ def measured(
     if genesis.app is not None:
         plan, on_plan = plan_with_app(genesis.app, decisions.plan, decisions.members)
         decisions, of_client = replace(decisions, plan=plan), (*on_plan, *of_client)
+    decisions = replace(
+        decisions, plan=decisions.plan.for_founding(has_refitted_loss=genesis.has_refitted_loss)
+    )
     config = decisions.to_found(genesis.basis).configuration(decisions.members, BLOCK_SECONDS)
     needed = min(ceil(SLOWER * (decisions.members + 1) * genesis.seconds), MOST_SECONDS)
     decisions = replace(
         decisions, plan=NetworkPlan.of(config), score_seconds=max(decisions.score_seconds, needed)
     )
     of_input = (*dict.fromkeys(notes), *of_client, *draw_notes(config, decisions.members))
+    if not genesis.has_refitted_loss and genesis.basis.public is None:
+        more = (*more, PLAIN_LOSS)
     choices = (*_about_model(genesis.basis), *more, f"privacy is {'; '.join(promises(config))}")
     return Proposal(replace(founder, decisions=decisions), table_notes=of_input, choices=choices)
 

@@ -8,19 +8,27 @@ from __future__ import annotations
 import math
 from concurrent.futures import Future
 from dataclasses import dataclass
+from typing import Final
 
+from ledgerfed.audit.results.network_harm import REFITTING_CALL
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import FitError, NotFoundError
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.pacing import Pace, Stopwatch
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.protocol.replay.rounds import CertifiedRound
+from ledgerfed.tasks.network.clients.harm_scores import FirstModel
 from ledgerfed.tasks.network.clients.learner import Evaluated
 from ledgerfed.tasks.network.clients.task import NetworkTask
 from ledgerfed.tasks.network.clients.vectors import read_model
 from ledgerfed.tasks.network.metrics import MetricsLog
 from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
 from ledgerfed.tasks.network.training import Drafts
+
+_NO_REFITTED_LOSS: Final = (
+    "your client returns no refitted loss, so its scores may take another event rate for wrong labels; let "
+    f"its `evaluate` return {REFITTING_CALL} among its metrics"
+)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -42,6 +50,7 @@ class Scoring:
         self._store = Drafts(node.ports.blobs.drafts(), node.fetcher.shards)
         self._watch = Stopwatch(node.work.clock)
         self._job: _Job | None = None
+        self._first_model = FirstModel()
         self._has_begun = False
 
     def begin_round(self) -> None:
@@ -75,7 +84,7 @@ class Scoring:
         if self._job is None or self._job.sealed != view.sealed_transcript:
             self.close()
             session = LearnerSession(self._learner)
-            task = NetworkTask(given.config, session, self._store)
+            task = NetworkTask(given.config, session, self._store, first_model=self._first_model)
             result = self._node.work.start(lambda: task.scores(index, given, held))
             self._job = _Job(
                 sealed=view.sealed_transcript,
@@ -91,6 +100,8 @@ class Scoring:
             self._job = None
         elif job.task.scoring_failure is not None:
             self._node.reporter.note("note", job.task.scoring_failure, view.opened_at)
+        elif job.task.lacks_refitted_loss:
+            self._node.reporter.note("note", _NO_REFITTED_LOSS, view.opened_at)
         return job.result.result()
 
     def close(self) -> None:

@@ -78,7 +78,8 @@ class NetworkDecisions(Settings):
 
     def to_found(self, basis: NetworkBasis) -> Self:
         """Return the decisions of a new federation with this basis, under the newest rules."""
-        return replace(self, basis=basis, rules=RULES_10.version)
+        plan = self.plan.for_founding(has_refitted_loss=False)
+        return replace(self, basis=basis, plan=plan, rules=RULES_10.version)
 
     @property
     def agrees_on_sizes(self) -> bool:

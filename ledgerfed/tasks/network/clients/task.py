@@ -23,8 +23,8 @@ import numpy as np
 from ledgerfed.consensus import RoundInput, needed_shards, pass_gates, shard_limit
 from ledgerfed.consensus.draw import has_lapsed
 from ledgerfed.consensus.round_input import Candidate
-from ledgerfed.consensus.vector.doubts import to_be_scored
-from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.gates import has_refitted_scores, vector_of
+from ledgerfed.consensus.vector.plain.harm import to_be_scored
 from ledgerfed.consensus.vector.sizes import ordinary_size
 from ledgerfed.consensus.vector.survey import Survey, survey
 from ledgerfed.consensus.vector.weights import Leeway, clipping
@@ -38,7 +38,15 @@ from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.tasks.network.clients.grid import coarse_variances, small_changes
-from ledgerfed.tasks.network.clients.learner import Learner, ShardStore, Trained, Vector
+from ledgerfed.tasks.network.clients.harm_scores import SCORED, FirstModel, due_trials, harm_score
+from ledgerfed.tasks.network.clients.learner import (
+    REFITTED_LOSS,
+    Evaluated,
+    Learner,
+    ShardStore,
+    Trained,
+    Vector,
+)
 from ledgerfed.tasks.network.clients.scoring import most_scored, score_against, scores_of_losses
 from ledgerfed.tasks.network.clients.vectors import Compressor, moved, read_difference, read_model
 
@@ -49,6 +57,7 @@ class NetworkTask:
     """The `training.task.Task` of a member with a `Learner`.
 
     `scoring_failure` says why the member gave no scores in the last round that it was asked to; else None.
+    `lacks_refitted_loss` says that it scored by the plain loss where the others have a refitted one.
     `evaluations` is how many that round's scoring takes, once that is known.
     `on_trained` gets the result of each training, whatever becomes of its update.
     """
@@ -59,6 +68,8 @@ class NetworkTask:
         learner: Learner,
         store: ShardStore,
         on_trained: Callable[[RoundStart, Trained], None] = lambda _start, _trained: None,
+        *,
+        first_model: FirstModel | None = None,
     ) -> None:
         """Begin without a residual; InvalidValueError: the federation trains no network."""
         self._basis, self._training = _terms(config)
@@ -67,7 +78,9 @@ class NetworkTask:
         self._compressor = Compressor(self._basis, self._training)
         self._before: tuple[bytes, Vector] | None = None
         self.scoring_failure: str | None = None
+        self.lacks_refitted_loss = False
         self.evaluations = 1
+        self._first_model = first_model or FirstModel()
 
     def update(self, start: RoundStart) -> VectorUpdate:
         """Train from the round's model and return the update; FitError or InvalidValueError: why none."""
@@ -107,9 +120,7 @@ class NetworkTask:
             self._on_trained(start, replace(trained, notes=tuple(notes)))
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
-        """Return validator `index`'s scores; it evaluates each update that needs one, and an ordinary one.
-
-        Before rules 8, it evaluates the base model and each other update.
+        """Return validator `index`'s scores, as `harm_scores` says, or `scoring` for a plain loss.
 
         If its client fails on the base model, it abstains: GATED says that it holds an update and gives no
         score. The others then decide without it. An update on which alone the client fails scores -1.
@@ -134,6 +145,8 @@ class NetworkTask:
             self.evaluations = len(others) + 1
             return self._measured(given, [*others.values()]) if others else {}
         seen = survey(given, passed)
+        if has_refitted_scores(given.config):
+            return self._harm_scores(given, seen, index)
         needy, plain = to_be_scored(given, seen)
         others = {c.index: c for c in seen.passed if c.index != index}
         chosen = [others[one] for one in needy[: most_scored(given)] if one in others]
@@ -141,6 +154,25 @@ class NetworkTask:
             return {}
         self.evaluations, plain = len(chosen) + 1, [one for one in plain if one != index]
         return self._compared(given, seen, chosen, others[plain[index % len(plain)]] if plain else None)
+
+    def _harm_scores(self, given: RoundInput, seen: Survey, index: int) -> Mapping[int, int]:
+        trials = [trial for trial in due_trials(given, seen) if trial.candidate.index != index]
+        self.evaluations = len(trials) + 1
+        base = read_model(self._basis, given.base, given.shard)
+        before = self._evaluate_model(given, base)
+        self.lacks_refitted_loss = REFITTED_LOSS not in before.metrics
+        first, genesis = self._first_model.evaluated, given.config.genesis_model()
+        if first is None and given.base == genesis:
+            first = before
+        elif first is None:
+            first = self._evaluate_model(given, read_model(self._basis, genesis, given.shard))
+            trials = trials[: SCORED - 1]
+        self._first_model.evaluated = first
+        scores = {}
+        for trial in trials:
+            after = self._evaluate_update(given, base, trial.candidate, trial.share * trial.clipping)
+            scores[trial.candidate.index] = harm_score(first, before, after, trial.share)
+        return scores
 
     def _compared(
         self, given: RoundInput, seen: Survey, chosen: Sequence[Candidate], ordinary: Candidate | None
@@ -155,35 +187,37 @@ class NetworkTask:
             leeway = Leeway(
                 {c.index: vector_of(c).n_samples}, statistics=seen.statistics, ordinary=ordinary_size(given)
             )
-            return self._loss(given, base, c, clipping(given, c, seen.usual, leeway) / ONE)
+            return self._evaluate_update(given, base, c, clipping(given, c, seen.usual, leeway) / ONE).loss
 
         usual = np.inf if ordinary is None else loss(ordinary)
         if not np.isfinite(usual):
-            usual = self._base_loss(given, base)
+            usual = self._evaluate_model(given, base).loss
         return {c.index: score_against(usual, loss(c)) for c in chosen}
 
     def _measured(self, given: RoundInput, others: Sequence[Candidate]) -> Mapping[int, int]:
         base = read_model(self._basis, given.base, given.shard)
-        before = self._base_loss(given, base)
-        return scores_of_losses(before, {c.index: self._loss(given, base, c) for c in others})
+        before = self._evaluate_model(given, base).loss
+        return scores_of_losses(before, {c.index: self._evaluate_update(given, base, c).loss for c in others})
 
-    def _base_loss(self, given: RoundInput, base: Vector) -> float:
-        loss = self._learner.evaluate(base, given.evidence.round).loss
-        if not np.isfinite(loss):
+    def _evaluate_model(self, given: RoundInput, vector: Vector) -> Evaluated:
+        evaluated = self._learner.evaluate(vector, given.evidence.round)
+        if not np.isfinite(evaluated.loss):
             raise FitError("evaluate gives no finite loss for the certified model; check the member's data")
-        return loss
+        return evaluated
 
-    def _loss(self, given: RoundInput, base: Vector, candidate: Candidate, share: float = 1.0) -> float:
+    def _evaluate_update(
+        self, given: RoundInput, base: Vector, candidate: Candidate, share: float = 1.0
+    ) -> Evaluated:
         """Return the loss of the base model with a `share` of an update; infinity if only that fails."""
         difference = read_difference(self._basis, vector_of(candidate), given.shard)
         vector = moved(self._basis, base, np.float32(share) * difference)
         number = given.evidence.round
         try:
-            return self._learner.evaluate(vector, number).loss
+            return self._learner.evaluate(vector, number)
         except FitError as error:
             self._learner.evaluate(base, number)  # raises too if the client is at fault, not the update
             _LOG.info("round %d: the update of member %d fails here: %s", number, candidate.index, error)
-            return np.inf
+            return Evaluated(np.inf, 0, {})
 
     def _compressor_for(self, start: RoundStart) -> Compressor:
         """Return the compressor for the epoch's `training`, with the residual that this update owes."""

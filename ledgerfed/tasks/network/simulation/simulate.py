@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.audit.results.lighter_updates import lighter_updates
 from ledgerfed.audit.results.network_credit import credit_of
+from ledgerfed.audit.results.network_harm import harm_warnings
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.membership.optimizer_plan import proximal_keys
@@ -25,7 +26,7 @@ from ledgerfed.node.simulation.workspace import workspace_of
 from ledgerfed.node.training.task import SatOut
 from ledgerfed.options import simulates
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Manifest, Verdict
+from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
@@ -51,11 +52,15 @@ from ledgerfed.tasks.network.simulation.members import ROUNDS, SimulatedMembers
 from ledgerfed.tasks.network.simulation.recording import recording
 from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.network.simulation.rounds import NetworkRun
+from ledgerfed.tasks.network.simulation.scoring_loss import with_scoring_loss
 from ledgerfed.tasks.network.simulation.sizes import with_agreed_sizes
 from ledgerfed.transport.links import DEGREE, FULL
 
 if TYPE_CHECKING:
     import pandas as pd
+
+_STATISTICAL: Final = (Reason.LOW_SCORE, Reason.REVERSED)
+"""These also meet an honest member now and then, so each is a note, and only a pattern is a warning."""
 
 
 @simulates(*GROUPS)
@@ -70,6 +75,7 @@ def simulate_network(
     options: Mapping[str, Any] | None = None,
     python: str | os.PathLike[str] | None = None,
     sizes: Mapping[Any, int] | str | None = None,
+    exempt: Sequence[Any] = (),
     topology: str = FULL,
     degree: int = DEGREE,
     public: str | os.PathLike[str] | Array | None = None,
@@ -94,7 +100,8 @@ def simulate_network(
         options, python: the app's `loss_metric` and `evaluate_fn`; the interpreter that has its Flower.
         topology, degree: the neighbours with which members average in `gossip_steps`.
         sizes: the agreed numbers of examples by member, or "claimed" for what each one's first `fit` returns.
-            Without one, a member's examples count up to twice the usual number.
+            Without one, a member's first claim is its size.
+        exempt: the members that are trusted to differ from the others; their wrong labels would pass.
         public: a data set, as a file or an array. Members then distil, and their architectures may differ.
         config: further keys for the clients' `config`, or a function that returns them for round 1, 2, ...
         timeout: seconds after which a call of a client counts as hanging.
@@ -111,7 +118,7 @@ def simulate_network(
         InvalidValueError: an argument cannot be used.
         FitError: the founder's client fails at the start, an app is refused, or no round is certified.
     """
-    chosen = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
+    chosen = RoundOptions.chosen(sizes=sizes, exempt=exempt, topology=topology, degree=degree, **plan)
     if rounds is not None and (type(rounds) is not int or rounds < 1):
         raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")
     if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):
@@ -143,9 +150,10 @@ def simulate_network(
         basis, genesis, learners = _founded(_named(clients), public, config, timeout)
         founding = nullcontext(SimulatedMembers(basis, genesis, learners, chosen.plan, rounds or ROUNDS))
     with founding as founded:
+        scored_plan, notes = with_scoring_loss(founded)
         return _simulated(
-            founded,
-            replace(chosen, plan=founded.plan),
+            replace(founded, notes=(*founded.notes, *notes)),
+            replace(chosen, plan=scored_plan),
             byzantine=byzantine,
             directory=directory,
             mlflow=mlflow,
@@ -168,7 +176,10 @@ def _simulated(
     basis, genesis, learners, rounds = members.basis, members.genesis, members.learners, members.rounds
     named = [*learners]
     agreed, running = with_agreed_sizes(
-        chosen.sizes, chosen.configuration(basis, len(named)), with_attacks(learners, byzantine), genesis
+        chosen.sizes,
+        chosen.configuration(basis, len(named), named),
+        with_attacks(learners, byzantine),
+        genesis,
     )
     run = NetworkRun(agreed, running, genesis, chosen.links, metrics=MetricsLog(directory))
     with (
@@ -193,7 +204,11 @@ def _simulated(
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     notes += (*members.finish(), *draw_notes(run.config, len(named)))
+    notes += tuple(
+        warning.text for warning in harm_warnings(played.decided, lambda index: repr(named[index]))
+    )
     warn(notes)
+    notes += tuple(_rejections(named, played, is_told=lambda verdict: verdict.reason in _STATISTICAL))
     notes += lighter_updates(played.decided, lambda index: repr(named[index]))
     notes += (*finish_notes(played.finish), *stopped, *members.notes)
     certified = {one.round: one.model for one in played.decided}
@@ -378,11 +393,19 @@ def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatO
     for done in played.rounds:
         if isinstance(done.result, str):
             rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
-            continue
-        for verdict in done.result.verdicts:
-            if is_rejected(verdict):
-                who = f"{names[verdict.index]!r} was rejected in"
-                why = f"it {verdict.reason.words}"
-                rounds.setdefault((who, why), []).append(str(done.number))
     for (who, why), numbers in rounds.items():
         yield f"{who} round {', '.join(numbers)}: {why}"
+    yield from _rejections(names, played, is_told=lambda verdict: verdict.reason not in _STATISTICAL)
+
+
+def _rejections(
+    names: Sequence[str], played: PlayedRounds, is_told: Callable[[Verdict], bool]
+) -> Iterator[str]:
+    """Yield who was rejected in which rounds, and why."""
+    rounds: dict[tuple[int, Reason], list[str]] = {}
+    for manifest in played.decided:
+        for verdict in manifest.verdicts:
+            if is_rejected(verdict) and is_told(verdict):
+                rounds.setdefault((verdict.index, verdict.reason), []).append(str(manifest.round))
+    for (index, reason), numbers in rounds.items():
+        yield f"{names[index]!r} was rejected in round {', '.join(numbers)}: it {reason.words}"

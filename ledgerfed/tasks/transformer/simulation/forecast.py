@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.audit.results.network_harm import harm_warnings
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
 from ledgerfed.errors import FitError, InvalidValueError
@@ -120,7 +121,7 @@ def play_transformer(
         if member in able
     }
     seats = seats_among(len(seen), len(able))
-    planned = round_options.configuration(network, seats)
+    planned = round_options.configuration(network, seats, [*training])
     config, learners = with_agreed_sizes(round_options.sizes, planned, training, shards)
     learners += [_Absent()] * (seats - len(able))
     run = NetworkRun(config, learners, shards, round_options.links)
@@ -129,6 +130,7 @@ def play_transformer(
     names = tuple(able)
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
+    notes += [warning.text for warning in harm_warnings(record.decided, lambda index: repr(names[index]))]
     certified = {one.round: one.model for one in record.decided}
     if is_possible:
         notes += (*draw_notes(run.config, len(learners)), *finish_notes(record.finish), *caveats(run.config))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.audit.results.lighter_updates import lighter_updates
+from ledgerfed.audit.results.network_harm import harm_warnings
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
@@ -77,6 +78,7 @@ def simulate_risk_transformer(
     rounds: int = ROUNDS,
     byzantine: Mapping[Any, str] | None = None,
     sizes: Mapping[Any, int] | str | None = None,
+    exempt: Sequence[Any] = (),
     topology: str = FULL,
     degree: int = DEGREE,
     options: Mapping[str, Any] | None = None,
@@ -103,7 +105,7 @@ def simulate_risk_transformer(
     from ledgerfed.tasks.transformer.model.risk_client import SCHEDULE, RiskClient
 
     checked_count("rounds", rounds)
-    round_options = RoundOptions.chosen(sizes=sizes, topology=topology, degree=degree, **plan)
+    round_options = RoundOptions.chosen(sizes=sizes, exempt=exempt, topology=topology, degree=degree, **plan)
     schedule = SCHEDULE.chosen(options or {})
     shown = Progress(on_progress, cache)
     chosen = RiskOptions(
@@ -187,7 +189,10 @@ def _play(
     basis, shards = found(next(iter(clients.values())), builtin=network.text())
     learners = {name: ClientLearner(client, basis) for name, client in clients.items()}
     config, running = with_agreed_sizes(
-        options.sizes, options.configuration(basis, len(clients)), with_attacks(learners, byzantine), shards
+        options.sizes,
+        options.configuration(basis, len(clients), [*clients]),
+        with_attacks(learners, byzantine),
+        shards,
     )
     run = NetworkRun(config, running, shards, options.links, keep_models=True)
     record = play_task(run, Until(rounds=rounds), announcing(tell, rounds))
@@ -195,6 +200,8 @@ def _play(
     notes = (*absences([*clients], record.sat_out, ()), *aborted)
     if not record.decided:
         raise InvalidValueError(f"no round was certified; {notes[0]}")
+    warnings = harm_warnings(record.decided, lambda index: repr([*clients][index]))
+    notes += tuple(warning.text for warning in warnings)
     notes += draw_notes(config, len(clients))
     return _TrainedNetwork(
         basis=basis,

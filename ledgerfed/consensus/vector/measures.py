@@ -1,20 +1,13 @@
-"""The gates V7 and V8 of the scheme `vector` under rules 6 and 7; `consensus.vector.harm` has later ones.
+"""Measures the direction and the length of a network's updates, as every verdict records them.
 
-An honest update often makes another member's loss worse, since their data differ. So a bad score alone
-rejects next to nothing. Rules:
-- V7 rejects an update that is reversed (`consensus.vector.direction`);
-- V7 also rejects one that is longer than `trace_cap` times the usual norm and its room, if its cosine with
-  the model's progress is below BACKWARDS while the usual one is above FORWARDS (`consensus.vector.course`).
-  It may have reversed its few large values, and kept the signs of the rest;
-- validators **find an update below** a score if more than f of them say so, and so does the median of the
-  scores that count, where there is one. So f liars reject nothing, even if an honest validator is away;
-- V8 rejects an update that they find below `score_floor`;
-- V8 rejects one that they find below minus `regret_limit` if it is also long: `outlier_factor` times the
-  usual norm and its room, or half that if it goes against the model's progress. Without `step_memory`, the
-  claimed examples over the usual number stand for the room;
-- an update with too few scores is admitted: validators whose clients fail cost nobody else a round. V7, the
-  clipping and the rule need no scores;
-- V7 and V8 reject neither update of a pair (`RoundInput.is_pair`): unlike members pull against each other.
+Rules:
+- an update is **reversed** as `consensus.vector.direction` says;
+- so is one that is longer than `trace_cap` times the usual norm and its room, if its cosine with the model's
+  progress is below BACKWARDS while the usual one is above FORWARDS (`consensus.vector.course`). It may have
+  reversed its few large values, and kept the signs of the rest;
+- an update is **long** beyond `outlier_factor` times the usual norm and its room, or half that if it goes
+  against the model's progress. Without `step_memory`, the claimed examples over the usual number stand for
+  the room.
 """
 
 from __future__ import annotations
@@ -24,7 +17,6 @@ from dataclasses import replace
 from math import isqrt
 from typing import Final
 
-from ledgerfed.consensus.collusion import scores_of
 from ledgerfed.consensus.round_input import Candidate, RoundInput, measured
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores
 from ledgerfed.consensus.vector.course import Bearing
@@ -33,7 +25,6 @@ from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.sizes import room
 from ledgerfed.consensus.vector.weights import Usual
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.quorum import one_honest
 from ledgerfed.protocol.score import ONE, lower_median, weighted_median
 
 AGAINST_PROGRESS: Final = -ONE // 8
@@ -54,20 +45,6 @@ def reversals(
         if goes_backwards and isqrt(c.square) > longest:
             found[c.index] = replace(found[c.index], is_reversed=True, is_backwards=True)
     return found
-
-
-def judged(
-    given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
-) -> Verdict:
-    """Return the verdict on an update under rules 6 and 7, without its weight."""
-    gates, verdict = given.config.gates, with_scores(given, candidate, usual, direction, scorer_weights)
-    if given.is_pair(usual.influence):
-        return verdict
-    if direction.is_reversed:
-        return replace(verdict, reason=Reason.REVERSED)
-    is_long = isqrt(candidate.square) > norm_limit(given, candidate, usual, direction)
-    floor = max(gates.score_floor, -gates.regret_limit) if is_long else gates.score_floor
-    return replace(verdict, reason=Reason.LOW_SCORE) if _is_below(given, verdict, floor) else verdict
 
 
 def with_scores(
@@ -95,9 +72,3 @@ def _norm_limit(given: RoundInput, candidate: Candidate, usual: Usual) -> int:
         return gates.outlier_factor * usual.norm * room(given, candidate, usual.samples) >> 32
     claimed = max(usual.samples, vector_of(candidate).n_samples)
     return gates.outlier_factor * usual.norm * claimed // (usual.samples * ONE)
-
-
-def _is_below(given: RoundInput, verdict: Verdict, floor: int) -> bool:
-    say_so = (index for index, score in scores_of(given, verdict.index).items() if score < floor)
-    is_vouched_for = one_honest(given.config.committee).is_met(say_so)
-    return is_vouched_for and (verdict.score is None or verdict.score < floor)

@@ -17,24 +17,16 @@ One member that trains on wrong labels looks the same, and often passes too.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.consensus.round_input import RoundInput
+from ledgerfed.consensus.vector.apart import HOSTILE
 from ledgerfed.consensus.vector.course import Bearing
+from ledgerfed.consensus.vector.findings import Unlike
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.score import ONE
 
-HOSTILE: Final = -ONE // 3
 SERVED: Final = -ONE // 16
-
-
-@dataclass(frozen=True, slots=True)
-class Unlike:
-    """The updates that V7 or V8 rejects and that are `excused`, and the one that is `spared` the clipping."""
-
-    excused: frozenset[int]
-    spared: int | None = None
 
 
 def unlike(

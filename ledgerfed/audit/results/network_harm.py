@@ -1,0 +1,111 @@
+"""Warns of the members of a network whose updates keep raising the others' loss.
+
+An honest member is rejected now and then, so a warning needs a pattern. Rules:
+- a round counts against a member that was harmful or climbing (`consensus.vector.harm`), whether or not it
+  could be rejected. With a plain loss, it counts if V7 or V8 rejected the update, or excused it;
+- a member is warned of if at least FEWEST of its RECENT judged rounds count against it, and half of them.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.consensus.vector.doubts import CLIMBED
+from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT
+from ledgerfed.consensus.vector.plain.harm import LAST_SCORE
+from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
+from ledgerfed.protocol.score import ONE, lower_median
+
+RECENT: Final = 12
+FEWEST: Final = 3
+REFITTING_CALL: Final = "`ledgerfed.scoring_metrics(outputs, targets)`"
+PLAIN_LOSS: Final = (
+    "validators score by the plain loss, which cannot tell another event rate from wrong labels; for a "
+    f"better check, let each client's `evaluate` return {REFITTING_CALL} among its metrics"
+)
+_CHECK: Final = (
+    "Check its labels and the order of its classes, the scaling of its inputs, its learning rate, and that "
+    "its `fit` starts from the parameters that it gets"
+)
+_EXEMPTION: Final = "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)"
+
+
+@dataclass(frozen=True, slots=True)
+class HarmWarning:
+    """A member to be checked.
+
+    Attributes:
+        index: its registry index.
+        harm: the median harm in those rounds, as a share of the loss; 0 if only its direction was wrong.
+        rounds: the recent rounds that count against it.
+        text: the warning, with the member's name and what to check.
+    """
+
+    index: int
+    harm: float
+    rounds: tuple[int, ...]
+    text: str
+
+
+def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> tuple[HarmWarning, ...]:
+    """Return the warnings after these certified rounds, the greatest harm first; none for other tasks."""
+    judged: dict[int, list[tuple[int, Verdict]]] = {}
+    for manifest in manifests:
+        for verdict in manifest.verdicts:
+            if CLIMBED in dict(verdict.measures):
+                judged.setdefault(verdict.index, []).append((manifest.round, verdict))
+    warnings = []
+    for index, history in judged.items():
+        recent = history[-RECENT:]
+        against = {number: verdict for number, verdict in recent if _counts_against(verdict)}
+        if len(against) >= FEWEST and 2 * len(against) >= len(recent):
+            verdicts = list(against.values())
+            harm = max(0, lower_median([_harm(verdict) for verdict in verdicts])) / ONE
+            text = _in_words(name(index), harm, verdicts, len(recent))
+            warnings.append(HarmWarning(index, harm, tuple(against), text))
+    return tuple(sorted(warnings, key=lambda warning: -warning.harm))
+
+
+def _counts_against(verdict: Verdict) -> bool:
+    measures = dict(verdict.measures)
+    is_rejected = verdict.reason in (Reason.LOW_SCORE, Reason.REVERSED)
+    return is_rejected or bool(measures.get(HARMFUL) or measures.get("unlike"))
+
+
+def _harm(verdict: Verdict) -> int:
+    """Return the Q16 running mean, or else the rise of the plain loss that the last score stands for."""
+    measures = dict(verdict.measures)
+    if HARM in measures:
+        return measures[HARM]
+    score = measures.get(LAST_SCORE, 0)
+    return -score * ONE // max(1, ONE - abs(score))
+
+
+def _in_words(name: str, harm: float, against: Sequence[Verdict], judged: int) -> str:
+    rejected = sum(not verdict.admitted for verdict in against)
+    rounds = f"in {len(against)} of its last {judged} rounds"
+    fate = f"{rejected} of these updates were rejected"
+    if rejected < len(against):
+        fate += ", and the rest entered the model"
+    if not harm:
+        finding = f"{name} sent updates that point away from a lower loss {rounds}"
+    elif HARM in dict(against[-1].measures):
+        finding = (
+            f"{name} raised the other members' loss {rounds}, by {harm:.1%} of the first model's loss for a "
+            f"whole update (the limit is {LIMIT / ONE:.0%})"
+        )
+    else:
+        finding = f"{name} left the other members' loss {harm:.0%} above that of an ordinary update {rounds}"
+    text = f"{finding}; {fate}. {_CHECK}"
+    if not rejected:
+        return f"{text}. It may also hold data that no other member has"
+    if HARM in dict(against[-1].measures):
+        return f"{text}. If its data just differ, the members can {_EXEMPTION}"
+    return (
+        f"{text}. If it just has another event rate, let each client's `evaluate` return {REFITTING_CALL}, "
+        f"or {_EXEMPTION}"
+    )

@@ -1,0 +1,80 @@
+"""Measures the harm of a network's updates on a validator's own data, for `consensus.vector.harm`.
+
+A plain loss rises when a member has another event rate, as it does when a member has wrong labels. A loss
+with a refitted offset for each output rises only for the second. Rules:
+1. All validators score the first SCORED updates of the round's lot (`consensus.vector.lot`).
+2. A validator evaluates the round's model, and that model with each clipped update at its FedAvg share.
+3. The rise is the smaller of those of the plain and of the refitted loss. A client without the second has
+   only the first.
+4. The harm is the rise over the share, and over the loss of the first model. The score is minus the harm.
+5. A validator that has joined or restarted evaluates the first model in place of one update.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import isfinite, isqrt, nan
+from typing import Final
+
+from ledgerfed.consensus import RoundInput
+from ledgerfed.consensus.round_input import Candidate
+from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.lot import by_lot
+from ledgerfed.consensus.vector.sizes import ordinary_size, overclaims
+from ledgerfed.consensus.vector.survey import Survey
+from ledgerfed.consensus.vector.weights import Leeway, clipping
+from ledgerfed.protocol.score import ONE
+from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS, Evaluated
+
+SCORED: Final = 2
+LARGEST_HARM: Final = 0.25
+"""Honest scores then lie within the distance that costs a validator no reputation."""
+
+
+@dataclass(slots=True)
+class FirstModel:
+    """A validator's evaluation of the first model, which it keeps from round to round."""
+
+    evaluated: Evaluated | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Trial:
+    """An update that is due for a score, with its `share` of the examples and its `clipping`."""
+
+    candidate: Candidate
+    share: float
+    clipping: float
+
+
+def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
+    """Return the updates that the round scores, the most urgent first (rule 1)."""
+    usual = seen.usual
+    sizes = {}
+    for candidate in seen.passed:
+        claim = vector_of(candidate).n_samples
+        is_credible = not overclaims(given, claim, candidate.index, usual.samples)
+        sizes[candidate.index] = claim if is_credible else usual.samples
+    leeway = Leeway(sizes, statistics=seen.statistics, ordinary=ordinary_size(given))
+    candidates = {c.index: c for c in seen.passed}
+    clips = {index: clipping(given, c, usual, leeway) for index, c in candidates.items()}
+    pulls = {index: sizes[index] * clips[index] * isqrt(c.square) for index, c in candidates.items()}
+    return [
+        Trial(candidates[index], share=sizes[index] / sum(sizes.values()), clipping=clips[index] / ONE)
+        for index in by_lot(given, pulls)[:SCORED]
+    ]
+
+
+def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, share: float) -> int:
+    """Return the Q16 score of an update from the losses without and with its `share` (rules 3 and 4)."""
+    if not isfinite(after.loss):
+        return -ONE
+    rise = after.loss - before.loss
+    refitted_rise = after.metrics.get(REFITTED_LOSS, nan) - before.metrics.get(REFITTED_LOSS, nan)
+    if isfinite(refitted_rise):
+        rise = min(rise, refitted_rise)
+    unit = abs(first.loss) or abs(before.loss) or abs(after.loss)
+    harm = rise / unit / share if rise else 0.0
+    return round(-ONE * max(-LARGEST_HARM, min(LARGEST_HARM, harm)))
