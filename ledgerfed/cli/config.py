@@ -50,6 +50,7 @@ def config_show(
     Example: ledgerfed config show
     """
     from ledgerfed.membership.declared_sizes import sizes_in_words
+    from ledgerfed.membership.exemptions import exemptions_in_words
     from ledgerfed.membership.network_sizes import sizes_in_force
 
     stands = founded(directory)
@@ -65,6 +66,7 @@ def config_show(
         lines.append(f"sizes        {sizes_in_words(config, stands.names)}")
     elif stands is not None:
         lines += _labelled("sizes", sizes_in_force(stands))
+        lines += _labelled("exempt", exemptions_in_words(config, stands.names))
     emit(document, as_json=as_json, lines=[f"{config.name}, {what}", *lines, last])
 
 
@@ -95,8 +97,23 @@ def config_propose(
         list[str] | None,
         typer.Option(
             metavar="NAME=N",
-            help="Agree that N examples of a member count, 0 for none; repeatable.",
+            help="Agree that N examples or cases of a member count, 0 for none; repeatable.",
             rich_help_panel="Networks",
+        ),
+    ] = None,
+    exempt: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME",
+            help="Trust a member whose data are unlike the others'; its wrong labels can then ruin the "
+            "model. Repeatable.",
+            rich_help_panel="Networks",
+        ),
+    ] = None,
+    no_exempt: Annotated[
+        list[str] | None,
+        typer.Option(
+            metavar="NAME", help="End a member's exemption; repeatable.", rich_help_panel="Networks"
         ),
     ] = None,
     **given: Annotated[Any, Scope.EPOCH],
@@ -112,6 +129,8 @@ def config_propose(
     Example: ledgerfed config propose --top-k 0.05 --gossip-steps 2
 
     Example: ledgerfed config propose --size south=50000
+
+    Example: ledgerfed config propose --exempt south
     """
     from ledgerfed.membership.network_sizes import named_sizes
     from ledgerfed.membership.vector_plan import NetworkPlan
@@ -119,12 +138,13 @@ def config_propose(
 
     plan = NetworkPlan.written(given)
     sizes = named_sizes(size or ())
-    if (following is None) == (plan == NetworkPlan() and not sizes):
+    has_settings = plan != NetworkPlan() or bool(sizes or exempt or no_exempt)
+    if (following is not None) == has_settings:
         raise ConfigurationError(
             "name either the next federation file, or a network's settings such as --rule"
         )
     if following is None:
-        moved = propose_plan(directory, plan, rpc, sizes)
+        moved = propose_plan(directory, plan, rpc, sizes, exempt=exempt or (), not_exempt=no_exempt or ())
     else:
         moved = propose_file(directory, following, rpc)
     tell_moved(moved, as_json=as_json)

@@ -5,6 +5,8 @@ Rules:
   In a network it may state none; `protocol.sizes` says which sizes are agreed, and the file keeps the stated;
 - a later member has size 0, since a sum with one more member would show that member by difference. In a
   network a quorum can then vote for any size, and the owner alone for none (`membership.network_sizes`);
+- from rules 10, a network's later member has the size that it states, which is part of its admission;
+- from rules 10, a risk model that is fitted by descent has agreed sizes as a network has;
 - a member that leaves gets size 0, and keeps what it has said on a restart;
 - a member with a new key keeps its declared size.
 
@@ -18,12 +20,14 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.exemptions import exempt_in
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.sizes import founding_sizes, listed
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.transport import Peer
 
 IN_NO_SUM: Final = DeclaredSize(0)
@@ -38,8 +42,8 @@ class FixedSize(Record):
 
     @classmethod
     def of(cls, file: FederationFile | None, name: str) -> FixedSize | None:
-        """Return it for the invitee of a name; None before the founding, and where nobody has a size."""
-        if file is None or not (file.config.roster or agreed_sizes(file.config)):
+        """Return it for the invitee of a name; None before the founding, or without sizes and exemptions."""
+        if file is None or not (file.config.roster or agreed_sizes(file.config) or exempt_in(file.config)):
             return None
         return cls(file.config, size_at(file.config, file.places.get(name)))
 
@@ -50,9 +54,14 @@ def size_at(config: FederationConfig, index: int | None) -> DeclaredSize:
     return IN_NO_SUM if index is None or index >= len(stakes) else stakes[index]
 
 
+def agrees_on_sizes(config: FederationConfig) -> bool:
+    """Return whether a federation can have agreed sizes: it trains a network, or it `bounds_cases`."""
+    return config.training is not None or config.bounds_cases
+
+
 def agreed_sizes(config: FederationConfig) -> tuple[int, ...]:
-    """Return a network's agreed sizes by registry index; none under another scheme."""
-    return () if config.training is None else config.training.sizes
+    """Return the agreed sizes by registry index; none unless the federation `agrees_on_sizes`."""
+    return config.sizes if config.training is None else config.training.sizes
 
 
 def with_roster(
@@ -65,8 +74,9 @@ def with_roster(
 
 
 def with_sizes(config: FederationConfig, sizes: Sequence[int]) -> FederationConfig:
-    """Return a network's configuration with these agreed sizes, by registry index."""
-    assert config.training is not None
+    """Return the configuration with these agreed sizes, by registry index."""
+    if config.training is None:
+        return replace(config, sizes=listed(sizes))
     return replace(config, training=replace(config.training, sizes=listed(sizes)))
 
 
@@ -76,8 +86,8 @@ def founding_roster(config: FederationConfig, members: Sequence[Peer]) -> Federa
     Raises:
         ConfigurationError: a member of a sum has stated none.
     """
-    if config.training is not None:
-        return with_sizes(config, founding_sizes(peer.stake for peer in members))
+    if agrees_on_sizes(config):
+        return with_sizes(config, founding_sizes((peer.stake for peer in members), rules_of(config)))
     if not config.roster:
         return config
     for peer in members:

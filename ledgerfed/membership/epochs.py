@@ -7,7 +7,7 @@ Rules:
 - two or three members name rules 7, and keep them if more join. Their secure sums have all of them;
 - under the scheme `sum` declared sizes follow `membership.declared_sizes`, and f stays below half the members
   in a sum;
-- a member of a network that leaves loses its agreed size, and a new key keeps it;
+- a member of a network that leaves loses its agreed size and its exemption, and a new key keeps both;
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
 - every node derives the same rules from the same members, so votes for a change add up.
@@ -24,7 +24,9 @@ from typing import Final
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.membership.declared_sizes import agreed_sizes, sizes_among, with_roster, with_sizes
 from ledgerfed.membership.defaults import MAX_COMMITTEE, rules_among
+from ledgerfed.membership.exemptions import exempt_in, with_exempt
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.network_sizes import approves_sizes, with_newcomers_size
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.task import task_of_federation
 from ledgerfed.protocol.change import VACANT, Change
@@ -47,6 +49,8 @@ def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationCon
         return with_roster(config, stakes, committee[: _most_seats(sum(stake.size > 0 for stake in stakes))])
     if sizes := agreed_sizes(config):
         config = with_sizes(config, [size * (index in present) for index, size in enumerate(sizes)])
+    if exempt := exempt_in(config):
+        config = with_exempt(config, (index for index in exempt if index in present))
     return task_of_federation(config).resized(config, committee, members=len(present), places=len(members))
 
 
@@ -160,6 +164,8 @@ def with_newcomer(file: FederationFile, peer: Peer) -> FederationFile:
         config = resized(config, members)
     elif config.roster:
         config = with_roster(config, sizes_among(config, members), committee)
+    if approves_sizes(config):
+        config = with_newcomers_size(config, len(file.members), peer.stake)
     return replace(file, configuration=config, members=(*file.members, replace(peer, stake=None)))
 
 

@@ -54,8 +54,7 @@ class Welcome:
     """An answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
     and the federation file once the partner is a member. `keeper` is the address of who has answered.
     `fixed` is set once the members' sizes are. `is_one_port` is as in `Host`. A join endpoint that
-    `takes_sizes` is
-    that of a network before its founding."""
+    `takes_sizes` is that of a network: before its founding, and from rules 10 for any new member."""
 
     state: str
     decisions: Settings

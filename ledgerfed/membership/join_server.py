@@ -28,6 +28,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, token_of, write_answer
 from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.long_polls import KNOWN_HEADER, LongPolls
+from ledgerfed.membership.network_sizes import approves_sizes
 from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
@@ -107,7 +108,9 @@ class Host:
         }
         if (fixed := FixedSize.of(file, name)) is not None:
             said[FIXED] = fixed.document()
-        if file is None and self.decisions.agrees_on_sizes:
+        is_founding_with_sizes = file is None and self.decisions.agrees_on_sizes
+        is_joining_with_size = file is not None and approves_sizes(file.config) and name not in file.places
+        if is_founding_with_sizes or is_joining_with_size:
             said[TAKES_SIZES] = True
         if self.is_one_port:
             said[ONE_PORT] = True

@@ -19,9 +19,10 @@ from typing import ClassVar, Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError
 from ledgerfed.membership.epochs import change_to, require_holders, with_new_key, with_newcomer, without_place
+from ledgerfed.membership.exemptions import scoring_changes_in_words
 from ledgerfed.membership.federation_file import FederationFile, is_name
 from ledgerfed.membership.invitation import fingerprint
-from ledgerfed.membership.network_sizes import change_in_words
+from ledgerfed.membership.network_sizes import approves_sizes, change_in_words, newcomers_size_in_words
 from ledgerfed.membership.owner_limits import needs_quorum
 from ledgerfed.protocol.canonical import document_hash
 from ledgerfed.protocol.change import VACANT, Change
@@ -43,8 +44,11 @@ class Admission(Record):
     def __post_init__(self) -> None:
         _require_invitee(self.peer)
 
-    def words(self, _file: FederationFile) -> str:
-        return f"admit {self.peer.name} with the key {fingerprint(self.peer.address)}"
+    def words(self, file: FederationFile) -> str:
+        admission = f"admit {self.peer.name} with the key {fingerprint(self.peer.address)}"
+        if not approves_sizes(file.config):
+            return admission
+        return f"{admission} ({newcomers_size_in_words(file, self.peer.name or '', self.peer.stake)})"
 
     def command(self, _file: FederationFile) -> str:
         return _command("approve", self.peer.name or "")
@@ -152,8 +156,9 @@ class Amendment(Record):
 
     def words(self, file: FederationFile) -> str:
         rules, present = to_hex(self.file.config.hash())[:10], ", ".join(self.file.places)
-        sizes = "".join(f" ({one})" for one in change_in_words(file, self.file))
-        return f"begin epoch {self.after + 1} with the rules {rules} and the members {present}{sizes}"
+        changes = (*change_in_words(file, self.file), *scoring_changes_in_words(file, self.file))
+        details = "".join(f" ({change})" for change in changes)
+        return f"begin epoch {self.after + 1} with the rules {rules} and the members {present}{details}"
 
     def command(self, _file: FederationFile) -> str:
         return "ledgerfed config propose"
@@ -190,6 +195,8 @@ def identity(motion: Motion) -> bytes:
     if isinstance(motion, Admission | NewKey):
         name = motion.peer.name if isinstance(motion, Admission) else None
         document["peer"] = [to_hex(motion.peer.address), name]
+    if isinstance(motion, Admission) and motion.peer.stake is not None:
+        document["size"] = motion.peer.stake.size
     if isinstance(motion, Amendment):
         document["file"] = [*map(to_hex, (motion.file.config.hash(), *motion.file.addresses))]
     return document_hash(document)
@@ -203,8 +210,8 @@ def label(motion: Motion) -> str:
 def is_up_to_owner(motion: Motion, file: FederationFile, owner: bytes) -> bool:
     """Return whether the owner's vote is enough.
 
-    The motion takes neither its power nor its key's place, changes no agreed size, and cannot help it to
-    read hidden updates.
+    The motion takes neither its power nor its key's place, changes no agreed size or exemption, and cannot
+    help it to read hidden updates.
     """
     with suppress(ConflictError, InvalidValueError):  # one that cannot be carried out has a remark
         if needs_quorum(file, motion.applied(file)):

@@ -1,4 +1,4 @@
-"""The agreed sizes in a network's federation file: how a member checks them, and how a vote changes them.
+"""The agreed sizes of a network or a risk model: how a member checks them, and how a vote changes them.
 
 `membership.declared_sizes` has the rules from joining to leaving.
 
@@ -7,15 +7,16 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.membership.declared_sizes import agreed_sizes, with_sizes
+from ledgerfed.membership.declared_sizes import agreed_sizes, agrees_on_sizes, size_at, with_sizes
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.size_notes import (
     NO_SIZE,
     MemberSize,
+    approved_sizes_in_words,
     giants_in_words,
     is_giant,
     share_in_words,
@@ -28,30 +29,86 @@ from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.protocol.versions import rules_of
 
 
+def approves_sizes(config: FederationConfig) -> bool:
+    """Return whether every size that a member of this federation states is agreed."""
+    return agrees_on_sizes(config) and rules_of(config).approves_sizes
+
+
 def member_sizes(file: FederationFile) -> dict[int, MemberSize]:
-    """Return the present members' sizes by registry index; none if the federation trains no network."""
-    training = file.config.training
-    if training is None:
+    """Return the present members' sizes by registry index; none unless the federation `agrees_on_sizes`."""
+    config = file.config
+    if not agrees_on_sizes(config):
         return {}
     stated = [0 if peer.stake is None else peer.stake.size for peer in file.members]
-    by_claims = rules_of(file.config).needs_harm
-    return {i: MemberSize(name, training.size_of(i), stated[i], by_claims) for name, i in file.places.items()}
+    return {
+        i: member_size(config, name, size_at(config, i).size, stated[i]) for name, i in file.places.items()
+    }
+
+
+def member_size(config: FederationConfig, name: str, agreed: int, stated: int = 0) -> MemberSize:
+    """Return a member's size with what it means under a configuration."""
+    if config.bounds_cases:
+        return MemberSize(name, agreed)
+    rules = rules_of(config)
+    return MemberSize(name, agreed, stated, claims_count=rules.needs_harm, is_approved=rules.approves_sizes)
 
 
 def sizes_in_force(file: FederationFile) -> Iterator[str]:
-    """Yield the list of the sizes and a sentence on each giant; nothing if no size is agreed or stated."""
-    members = [*member_sizes(file).values()]
-    if any(one.known for one in members):
+    """Yield the list of the sizes and a sentence on each giant; before rules 10, only if any is known."""
+    return describe_sizes(file.config, [*member_sizes(file).values()])
+
+
+def describe_sizes(config: FederationConfig, members: Sequence[MemberSize]) -> Iterator[str]:
+    """Yield the sentences of `sizes_in_force` for these members."""
+    if config.bounds_cases:  # no member counts for more than two usual ones, so a size is no share
+        yield sizes_listed(members)
+    elif approves_sizes(config):
+        yield from approved_sizes_in_words(members)
+    elif any(one.known for one in members):
         yield sizes_listed(members)
         yield from giants_in_words(members)
 
 
 def giants_shown(config: FederationConfig) -> Iterator[str]:
     """Yield a sentence on each giant for an invitee, which knows no names yet."""
-    sizes, by_claims = enumerate(agreed_sizes(config)), rules_of(config).needs_harm
-    return giants_in_words(
-        [MemberSize(f"member {index}", size, 0, by_claims) for index, size in sizes if size]
+    sizes = enumerate(() if config.training is None else config.training.sizes)
+    return giants_in_words([member_size(config, f"member {index}", size) for index, size in sizes if size])
+
+
+def stated_size_in_words(config: FederationConfig, stake: DeclaredSize | None) -> str:
+    """Return what a member is told of the size that it states to a federation that `approves_sizes`."""
+    if stake is None:
+        return (
+            "you state no size, and your client has no `num_examples`: the number of examples that it first "
+            "claims will stand for your size. To state one, add --size N"
+        )
+    if config.bounds_cases:
+        return (
+            f"you state the size {stake.size:,}, which all members and auditors see: your number of cases "
+            "with room to grow, as a power of two. Your cases count for at most so many; a larger size needs "
+            "a vote"
+        )
+    return (
+        f"you state the size {stake.size:,}, which all members and auditors see: up to so many of your "
+        "examples count. If your data will grow, state more with --size N; later, that needs a vote"
     )
+
+
+def newcomers_size_in_words(file: FederationFile, name: str, stake: DeclaredSize | None) -> str:
+    """Return the size that an admission gives an invitee of a federation that `approves_sizes`."""
+    if file.config.bounds_cases:
+        return f"{name} gets the size {stake.size:,}" if stake else f"{name} states no size"
+    if stake is None or not stake.size:
+        return f"{name} states no size with --size, so its first claim will stand for it"
+    newcomer = member_size(file.config, name, stake.size)
+    share = share_in_words(newcomer, [*member_sizes(file).values(), newcomer])
+    return f"{name} gets the size {stake.size:,}, which is {share}"
+
+
+def with_newcomers_size(config: FederationConfig, index: int, stake: DeclaredSize | None) -> FederationConfig:
+    """Return the configuration with the size that the member at the last registry index states."""
+    others = [size_at(config, place).size for place in range(index)]
+    return with_sizes(config, [*others, stake.size if stake else 0])
 
 
 def own_size_in_words(file: FederationFile, index: int, stated: int | None) -> str | None:
@@ -71,18 +128,24 @@ def require_sizes_as_shown(
     """Raise ConfigurationError unless a newcomer finds the sizes that it has reason to expect.
 
     These are the ones in the configuration that it was `shown`. If it asked before the founding, they follow
-    from the declared sizes in the file, where its own must be the one that it has `stated`.
+    from the declared sizes in the file, where its own must be the one that it has `stated`. From rules 10 its
+    own is always the one stated, and members that it was not shown may have any.
     """
-    training, name = file.config.training, file.config.name
-    if training is None or not training.sizes:
+    sizes, name = agreed_sizes(file.config), file.config.name
+    if approves_sizes(file.config):
+        known = () if shown is None else agreed_sizes(shown)
+        own_index = file.addresses.index(address) if address in file.addresses else None
+        is_own_true = stated is None or stated.size == size_at(file.config, own_index).size
+        expected = (*known, *sizes[len(known) :])
+    elif not sizes:
         return
-    if shown is None:
+    elif shown is None:
         listed = next((peer.stake for peer in file.members if peer.address == address), None)
         is_own_true = listed in (None, stated)
-        expected = founding_sizes(peer.stake for peer in file.members[: len(training.sizes)])
+        expected = founding_sizes(peer.stake for peer in file.members[: len(sizes)])
     else:
         is_own_true, expected = True, agreed_sizes(shown)
-    is_expected = all(training.size_of(i) == (*expected[i:], 0)[0] for i in file.places.values())
+    is_expected = all(size_at(file.config, i).size == (*expected[i:], 0)[0] for i in file.places.values())
     if not (is_own_true and is_expected):
         raise ConfigurationError(
             f"{name!r} has other sizes than were stated or shown to you: {'. '.join(sizes_in_force(file))}. "
@@ -108,13 +171,13 @@ def with_named_sizes(file: FederationFile, sizes: Mapping[str, int]) -> Federati
     """Return the file with these members' agreed sizes; 0 takes one back.
 
     Raises:
-        InvalidValueError: the federation trains no network, or its rules know no sizes.
+        InvalidValueError: the federation's task or its rules know no agreed sizes.
         NotFoundError: no member has one of the names.
     """
-    training, places = file.config.training, file.places
-    if training is None:
+    places = file.places
+    if not agrees_on_sizes(file.config):
         raise InvalidValueError(f"{file.config.name!r} trains no network, so no vote sets a size there")
-    agreed = [*map(training.size_of, range(len(file.members)))]
+    agreed = [size_at(file.config, index).size for index in range(len(file.members))]
     for name, size in sizes.items():
         if name not in places:
             raise NotFoundError(f"no member is called {name!r:.80}; there are {', '.join(places)}")
@@ -128,6 +191,17 @@ def changed_sizes(before: FederationFile, after: FederationFile) -> list[int]:
     return [i for i, new in member_sizes(after).items() if new.agreed != (old[i].agreed if i in old else 0)]
 
 
+def sizes_need_quorum(before: FederationFile, after: FederationFile) -> bool:
+    """Return whether a change sets a size that the owner may not set alone.
+
+    From rules 10, whoever admits a network's member accepts its size: else its first claim would count.
+    """
+    changed = changed_sizes(before, after)
+    if before.config.training is not None and approves_sizes(before.config):
+        return any(index < len(before.members) for index in changed)
+    return bool(changed)
+
+
 def change_in_words(before: FederationFile, after: FederationFile) -> Iterator[str]:
     """Yield each size that a change sets, with its share of the weight, and each giant that it leaves.
 
@@ -139,6 +213,9 @@ def change_in_words(before: FederationFile, after: FederationFile) -> Iterator[s
     for index, one in new.items():
         if index in changed and not one.agreed:
             yield f"{one.name} loses its agreed size{', and its first claim counts' * one.claims_count}"
+        elif before.config.bounds_cases:
+            if index in changed:
+                yield f"{one.name} gets the size {one.agreed:,}"
         elif index in changed or (changed and is_giant(one, members)):
             verb = "gets" if index in changed else "keeps"
             yield f"{one.name} {verb} the size {one.agreed:,}, which is {share_in_words(one, members)}"

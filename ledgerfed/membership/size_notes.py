@@ -24,12 +24,14 @@ class MemberSize:
     """A present member's `agreed` size, and the one that it has `stated` or last claimed; 0 is none.
 
     `claims_count`: under the federation's rules, a member without an agreed size has its first claim for one.
+    `is_approved`: under these rules, every stated size is agreed, and a large one earns no trust.
     """
 
     name: str
     agreed: int
     stated: int = 0
     claims_count: bool = False
+    is_approved: bool = False
 
     @property
     def known(self) -> int:
@@ -49,9 +51,26 @@ def sizes_listed(members: Sequence[MemberSize]) -> str:
     return "; ".join(map(one, members))
 
 
+def approved_sizes_in_words(members: Sequence[MemberSize]) -> Iterator[str]:
+    """Yield each size with its share of their sum, who has none, and a sentence on each giant."""
+    sized = [member for member in members if member.agreed]
+    total = sum(member.agreed for member in sized)
+    if len(sized) == 1:
+        yield sizes_listed(sized)
+    elif sized:
+        yield "; ".join(
+            f"{member.name} {member.agreed:,} ({100 * member.agreed / total:.0f} %)" for member in sized
+        )
+    if unsized := [member.name for member in members if not member.agreed]:
+        yield f"no size is agreed for {', '.join(unsized)} (--size), so the first claim stands for it"
+    yield from giants_in_words(members)
+
+
 def share_in_words(member: MemberSize, members: Sequence[MemberSize]) -> str:
     """Return how much of the weight a member's agreed size stands for, and the risk if it is a giant's."""
     usual = _usual(members)
+    if usual is None and member.is_approved:
+        return "an unknown share of the weight, as the others' first claims stand for their sizes"
     if usual is None:
         return f"perhaps nearly all of the weight, as no other size is known; {BACKDOOR}"
     sizes = [one.agreed or one.stated or usual for one in members]
@@ -74,17 +93,28 @@ def share_in_words(member: MemberSize, members: Sequence[MemberSize]) -> str:
 
 
 def is_giant(member: MemberSize, members: Sequence[MemberSize]) -> bool:
-    """Return whether an agreed size is above twice the median of the known ones, or is the only known one."""
-    return member.agreed > GIANT * (_usual(members) or 0)
+    """Return whether an agreed size is above twice the median of the known ones.
+
+    The only known size counts as a giant's, unless every stated size `is_approved`.
+    """
+    usual = _usual(members)
+    if usual is None:
+        return member.agreed > 0 and not member.is_approved
+    return member.agreed > GIANT * usual
 
 
 def giants_in_words(members: Sequence[MemberSize]) -> Iterator[str]:
     """Yield a sentence on each giant whose size is agreed."""
     for member in members:
         if is_giant(member, members):
-            capped = ". Members can cap it with a smaller size" * member.claims_count
-            share = share_in_words(member, members)
-            yield f"{member.name} has the agreed size {member.agreed:,}: {share}{capped}"
+            sentences = [
+                f"{member.name} has the agreed size {member.agreed:,}: {share_in_words(member, members)}"
+            ]
+            if member.is_approved:
+                sentences.append("Its updates are checked like any other unless it is exempt")
+            if member.claims_count:
+                sentences.append("Members can cap it with a smaller size")
+            yield ". ".join(sentences)
 
 
 def vote_for(name: str, size: int) -> str:

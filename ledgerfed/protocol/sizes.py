@@ -3,8 +3,7 @@
 A size is a number of training examples, and 0 stands for none. Rules:
 - a giant has more than twice the lower median of all members' sizes. A member that states none counts as 0
   there, so fewer than half of the members cannot raise the median;
-- a founding agrees to each stated size but a giant's, which needs a vote: that much weight can plant a
-  backdoor;
+- from rules 10, a founding agrees to each stated size. Before, it leaves out a giant's;
 - if no size is agreed, the configuration lists none.
 
 Internal: it may change in any release.
@@ -19,6 +18,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.leaf import MAX_SAMPLES
 from ledgerfed.protocol.score import lower_median
 from ledgerfed.protocol.totals import DeclaredSize
+from ledgerfed.protocol.versions import RULES_9, Rules
 
 GIANT: Final = 2
 """A giant has more than so many times the median size."""
@@ -29,9 +29,11 @@ def largest_ordinary(sizes: Sequence[int]) -> int:
     return GIANT * lower_median(sizes) if sizes else 0
 
 
-def founding_sizes(stakes: Iterable[DeclaredSize | None]) -> tuple[int, ...]:
+def founding_sizes(stakes: Iterable[DeclaredSize | None], rules: Rules = RULES_9) -> tuple[int, ...]:
     """Return the agreed sizes of founding members with these declared sizes, by registry index."""
     stated = [0 if stake is None else stake.size for stake in stakes]
+    if rules.approves_sizes:
+        return listed(stated)
     most = largest_ordinary(stated)
     return listed([size if size <= most else 0 for size in stated])
 

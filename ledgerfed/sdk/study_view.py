@@ -22,6 +22,7 @@ from ledgerfed.node.runtime.studies.brief import exposures_in_words
 from ledgerfed.node.runtime.studies.disclosing import StudyDisclosure, disclosure_of, may_load
 from ledgerfed.node.runtime.studies.overview import Part, Reply, StudySummary, clock, summary_named
 from ledgerfed.node.runtime.studies.site_view import SiteView, site_view
+from ledgerfed.node.runtime.studies.stated_sizes import sizes_and_exemptions, study_sizes
 from ledgerfed.node.runtime.studies.table_check import TableCheck, check_table, unsigned_rules
 from ledgerfed.node.runtime.studies.wording import (
     for_people,
@@ -42,6 +43,7 @@ class StudyView:
     other studies. `brief` has the worst case in five answers, by question. A root study has none of these.
     `table` says whether the table that was named fits the study. `checkpoint` has the two hashes that confirm
     a report, if this site has kept them. `rules` are those that an approval with that table would propose.
+    `sizes` are sentences on the sizes, shares and exemptions of a network's members.
     """
 
     summary: StudySummary
@@ -53,6 +55,7 @@ class StudyView:
     table: TableCheck | None = None
     checkpoint: Checkpoint | None = None
     rules: tuple[str, ...] = ()
+    sizes: tuple[str, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -65,6 +68,7 @@ class StudyView:
             "table": None if self.table is None else self.table.document(),
             "checkpoint": None if self.checkpoint is None else self.checkpoint.document(),
             "rules": [*self.rules],
+            "sizes": [*self.sizes],
         }
 
     def lines(self) -> Iterator[str]:
@@ -83,6 +87,7 @@ class StudyView:
         yield from section("To confirm another member's audit report", self._hashes())
         yield from brief_section(self.brief)
         yield from section("Answers", map(_reply, study.answers))
+        yield from section("Sizes", self.sizes)
         yield from settings_lines(self.settings, study.predecessor, self.differences)
         for part in (self.disclosure, self.site, self.table):
             yield from () if part is None else part.lines()
@@ -93,6 +98,7 @@ class StudyView:
         study = self.summary
         yield f"{study.name}, in the words of {study.proposer}: {study.purpose}"
         yield from brief_section(self.brief)
+        yield from section("Sizes", self.sizes)
         yield from succession_lines(study.predecessor, self.differences)
         yield from about_added_modalities(self.settings, self.differences)
         yield from () if self.site is None else self.site.brief_lines()
@@ -125,9 +131,15 @@ def study_view(
         LedgerFedError: there is no such study, its folder is damaged, or what is brought cannot be read.
     """
     summary, book = summary_named(directory, name), StudyBook(directory)
+    file = require_founded(book.home)
     if summary.is_root:
-        kept = kept_checkpoint(book.home, require_founded(book.home).federation)
-        return StudyView(summary=summary, settings=_words_of(book, summary, loads=True), checkpoint=kept)
+        kept = kept_checkpoint(book.home, file.federation)
+        return StudyView(
+            summary=summary,
+            settings=_words_of(book, summary, loads=True),
+            checkpoint=kept,
+            sizes=sizes_and_exemptions(file),
+        )
     record, predecessor = book.named(name), summary.predecessor
     loads = may_load(record, task)
     least = (brought.least if brought else None) or (summary.own.fewest if summary.own else None)
@@ -143,6 +155,7 @@ def study_view(
         brief=disclosure.brief(exposures_in_words(record)),
         table=check_table(record, brought, tell) if brought and checks_table else None,
         rules=unsigned_rules(record, brought, tell) if brought else (),
+        sizes=study_sizes(record, file) if loads else (),
         checkpoint=None if record.federation is None else kept_checkpoint(record.folder, record.federation),
     )
 

@@ -40,9 +40,9 @@ def peer(index, size=None):
     return Peer(KEYS[index], name=f"site{index}", stake=size and DeclaredSize(size))
 
 
-def founded(*stated):
+def founded(*stated, rules=7):
     peers = [peer(index, size) for index, size in enumerate(stated)]
-    config = founding_roster(replace(network_config("labs", BASIS, len(peers)), depth=3), peers)
+    config = founding_roster(replace(network_config("labs", BASIS, len(peers), rules=rules), depth=3), peers)
     filed = tuple(as_filed(config, one) for one in peers)
     return FederationFile(Federation(31337, b"\x07" * 20), 3, b"\x01" * 32, config, filed)
 

@@ -9,7 +9,6 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundErro
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
-from ledgerfed.membership.declared_sizes import own_size_in_words
 from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import Invitees
@@ -29,7 +28,7 @@ from ledgerfed.node.runtime.members.join_endpoint import (
 from ledgerfed.node.runtime.node import run_node
 from ledgerfed.node.runtime.node_setup import Run
 from ledgerfed.node.runtime.own_port import as_founded, opened_port, remember_founders
-from ledgerfed.node.runtime.progress import Reporter, tell_privacy
+from ledgerfed.node.runtime.progress import Reporter, tell_privacy, tell_size
 from ledgerfed.node.runtime.site import founders_site
 from ledgerfed.node.runtime.storage.directory import (
     BLOCK_SECONDS,
@@ -40,6 +39,7 @@ from ledgerfed.node.runtime.storage.directory import (
 )
 from ledgerfed.node.runtime.storage.inputs import require_table_spared
 from ledgerfed.node.runtime.task import Task, task_named
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.study_folders import study_folders
 
 
@@ -71,9 +71,7 @@ def run_founder(
     decisions = founder.decisions
     stake = task.stake(founders_site(home, founder, tell), decisions) if founded(home) is None else None
     if decisions.privacy is not None or founder.client is not None or stake is not None:
-        _tell_terms(home, decisions, tell)
-    if stake is not None:
-        tell("size", own_size_in_words(stake, of_network=decisions.agrees_on_sizes), **stake.document())
+        _tell_terms(home, decisions, stake, tell)
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     remember_founders(home, founder)
     port = opened_port(
@@ -117,11 +115,12 @@ def _completed(task: Task, home: Path, founder: Founder, tell: Reporter) -> Foun
         return replace(founder, decisions=replace(note.decisions, anchor_chain=own_anchors))
 
 
-def _tell_terms(home: Path, decisions: Settings, tell: Reporter) -> None:
+def _tell_terms(home: Path, decisions: Settings, stake: DeclaredSize | None, tell: Reporter) -> None:
     """Say what the settings promise, or raise their error before anybody joins; later, that they are late."""
     file, planned = founded(home), decisions.configuration(decisions.members, BLOCK_SECONDS)
     if file is None:
         tell_privacy(tell, planned)
+        tell_size(tell, stake, planned)
     elif hides_less(file.config, planned):
         tell(
             "note", "the settings ask for more privacy than the rules in force give; the rules in force hold"

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ledgerfed.node.rounds import Progress
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.protocol.totals import DeclaredSize
 
 
 class Reporter(Protocol):
@@ -81,6 +82,20 @@ def tell_privacy(tell: Reporter, config: FederationConfig) -> None:
     if config.task_name == CONSORTIUM:
         said = "nothing runs on your data until you approve a study; each study states its own privacy"
     tell.once("privacy", said, privacy=mode_of(config.privacy))
+
+
+def tell_size(tell: Reporter, stake: DeclaredSize | None, config: FederationConfig) -> None:
+    """Say which size this member states to a federation, or what follows if it states none."""
+    from ledgerfed.membership.declared_sizes import own_size_in_words
+    from ledgerfed.membership.network_sizes import approves_sizes, stated_size_in_words
+
+    if stake is None:
+        if approves_sizes(config):
+            tell("note", stated_size_in_words(config, None))
+    elif approves_sizes(config):
+        tell("size", stated_size_in_words(config, stake), **stake.document())
+    else:
+        tell("size", own_size_in_words(stake, of_network=config.training is not None), **stake.document())
 
 
 def tell_caveats(tell: Reporter, config: FederationConfig) -> None:

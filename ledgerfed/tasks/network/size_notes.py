@@ -16,6 +16,7 @@ from ledgerfed.audit.results.network_credit import (
     why_unearned,
 )
 from ledgerfed.membership.epochs import as_registered
+from ledgerfed.membership.exemptions import exemptions_in_words
 from ledgerfed.membership.network_sizes import own_size_in_words, sizes_in_force
 from ledgerfed.membership.size_notes import vote_for
 from ledgerfed.node.rounds import Progress
@@ -41,13 +42,14 @@ class SizeNotes:
         self._giants: set[str] = set()
 
     def look(self, chain: ChainView) -> None:
-        """Say the sizes at the start, and after an epoch that changes them."""
+        """Say the sizes and the exemptions at the start, and after an epoch that changes them."""
         if self._epoch == chain.view.epoch.number or chain.config.hash() != chain.view.epoch.config_hash:
             return
         self._epoch = chain.view.epoch.number
         file = as_registered(require_founded(self._home), chain.view.members, chain.config)
         own = own_size_in_words(file, self._seat.index, self._stated)
-        before, self._sizes = self._sizes, (*sizes_in_force(file), *filter(None, [own]))
+        exemptions = exemptions_in_words(file.config, file.names)
+        before, self._sizes = self._sizes, (*sizes_in_force(file), *exemptions, *filter(None, [own]))
         self._giants |= {line.partition(":")[0] for line in self._sizes}
         for line in self._sizes:
             if line not in before:

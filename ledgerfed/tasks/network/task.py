@@ -11,13 +11,17 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
+from ledgerfed.membership.network_sizes import approves_sizes
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import BLOCK_SECONDS
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
+from ledgerfed.protocol.sizes import require_size
+from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.tasks.network.founding import Genesis, client_genesis, in_scratch
 from ledgerfed.tasks.network.init import client_founder, measured
 from ledgerfed.tasks.network.lines import (
@@ -26,7 +30,13 @@ from ledgerfed.tasks.network.lines import (
     read_own_client,
     require_no_tables,
 )
-from ledgerfed.tasks.network.own_learners import Learners, client_learners, client_worker, require_own_client
+from ledgerfed.tasks.network.own_learners import (
+    Learners,
+    client_learners,
+    client_worker,
+    loading,
+    require_own_client,
+)
 from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
 from ledgerfed.tasks.network.tracking import require_mlflow
 from ledgerfed.tasks.network.vector_task import VectorTask, decisions_of
@@ -83,6 +93,20 @@ class NetworkTraining(VectorTask):
             site.tell("client", "your client fits it")
             for line in learners.app.notes(settings.plan, settings.members) if learners.app else ():
                 site.tell.once("note", line)
+
+    def stake(self, site: Site, settings: NetworkDecisions) -> DeclaredSize | None:
+        """Return the size that the member names, or from rules 10 the `num_examples` of its own client."""
+        named = super().stake(site, settings)
+        is_built_in = settings.require_basis().builtin is not None
+        if (
+            named
+            or is_built_in
+            or not approves_sizes(settings.configuration(settings.members, BLOCK_SECONDS))
+        ):
+            return named
+        with loading(site.client, site.tell), client_worker(site.home, site.client) as worker:
+            examples = worker.num_examples
+        return DeclaredSize(require_size("the client's num_examples", examples)) if examples else None
 
     def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:
         """Return a newcomer's site as its node would have it; ConfigurationError: an option has no use."""

@@ -29,7 +29,8 @@ from ledgerfed.options import given_for
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
+from ledgerfed.protocol.network_basis import REFITTED, NetworkBasis, read_network_basis
+from ledgerfed.protocol.rule import Rule
 from ledgerfed.protocol.totals import DeclaredSize
 from ledgerfed.store.metrics import METRICS
 from ledgerfed.tasks.network.defaults import network_resized
@@ -91,15 +92,21 @@ class VectorTask(Task):
         return network_resized(config, committee, members)
 
     def succeed(self, request: Request, earlier: NetworkDecisions) -> Proposal:
-        """Keep how rounds go; the first values are made anew, as the proposer's `genesis` gives them."""
-        plan = earlier.plan.changed(request.options.get("plan", NetworkPlan()))
+        """Keep how rounds go; the first values are made anew, as the proposer's `genesis` gives them.
+
+        The scoring loss, and the rule if it was that loss's default, follow from the proposer's client anew.
+        """
+        default_rule = Rule.MEAN if earlier.plan.scoring_loss == REFITTED else Rule.CENTERED_CLIPPING
+        chosen_rule = None if earlier.plan.rule == default_rule else earlier.plan.rule
+        inherited = replace(earlier.plan, rule=chosen_rule, scoring_loss=None)
+        plan = inherited.changed(request.options.get("plan", NetworkPlan()))
         proposal = self.propose(replace(request, options={**request.options, "plan": plan}))
         measured = decisions_of(proposal.founder)
         decisions = replace(
             earlier,
             basis=None,
             rules=None,
-            plan=plan,
+            plan=plan.changed(NetworkPlan(rule=measured.plan.rule, scoring_loss=measured.plan.scoring_loss)),
             score_seconds=max(earlier.score_seconds, measured.score_seconds),
             **given_for(type(earlier), request.options),
         )
@@ -131,7 +138,7 @@ class VectorTask(Task):
             pass
 
     def stake(self, site: Site, settings: NetworkDecisions) -> DeclaredSize | None:
-        """Return the size that the member names; a client tells its number of examples only by training."""
+        """Return the size that the member names, if any."""
         del settings
         return None if site.client.size is None else DeclaredSize(site.client.size)
 

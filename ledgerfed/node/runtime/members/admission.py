@@ -20,6 +20,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.motions import Admission, NewKey, label
+from ledgerfed.membership.network_sizes import approves_sizes, newcomers_size_in_words
 from ledgerfed.node.runtime.members.governance import unless_running
 from ledgerfed.node.runtime.members.inviting import require_joinable
 from ledgerfed.node.runtime.storage.directory import founded, own_signer, require_home
@@ -87,6 +88,8 @@ def _size_note(file: FederationFile | None, peer: Peer) -> str | None:
         return None if peer.stake is None else f"{peer.name} states {size_in_words(peer.stake)}"
     if peer.name in file.places:
         return None
+    if approves_sizes(file.config):
+        return newcomers_size_in_words(file, peer.name or "", peer.stake)
     if agreed_sizes(file.config):
         remedy = f"`ledgerfed config propose --size {shlex.quote(f'{peer.name}=N')}`"
         return f"{peer.name} joins without an agreed size; afterwards, {remedy} votes for one"

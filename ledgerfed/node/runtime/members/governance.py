@@ -6,7 +6,7 @@ They leave a motion in the member's directory; its node does the rest (`runtime.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -19,6 +19,7 @@ from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.ledger.views import NOBODY, Notice
 from ledgerfed.membership.ballot_box import ANNOUNCED, BallotBox, Count, Standing, open_motions
 from ledgerfed.membership.epochs import as_registered, change_to, place_of, resized
+from ledgerfed.membership.exemptions import scoring_changes_in_words, with_named_exemptions
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.membership.invitees import Invitee, Invitees
 from ledgerfed.membership.motions import (
@@ -164,16 +165,26 @@ def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Ch
 
 
 def propose_plan(
-    directory: Path, plan: NetworkPlan, rpc: str | None = None, sizes: Mapping[str, int] | None = None
+    directory: Path,
+    plan: NetworkPlan,
+    rpc: str | None = None,
+    sizes: Mapping[str, int] | None = None,
+    *,
+    exempt: Collection[str] = (),
+    not_exempt: Collection[str] = (),
 ) -> ChangeOutcome:
     """Let a network's next epoch have the settings of a plan and these members' `sizes`, or vote for it.
 
-    A size always needs a quorum. It raises as `propose_file`, and NotFoundError for a name.
+    The members named in `exempt` become exempt, and those in `not_exempt` cease to be. Sizes and exemptions
+    always need a quorum. It raises as `propose_file`, and NotFoundError for a name.
     """
     with _connected(directory, rpc) as (voter, kept):
         now = _in_force(voter, kept)
-        sized = with_named_sizes(now, sizes) if sizes else now
-        after = replace(sized, configuration=plan.applied(sized.config))
+        after = with_named_sizes(now, sizes) if sizes else now
+        if exempt or not_exempt:
+            after = with_named_exemptions(after, exempt, not_exempt)
+        if plan != NetworkPlan() or not sizes:  # a risk model has sizes, but no plan
+            after = replace(after, configuration=plan.applied(after.config))
         if after == now:
             raise ConflictError("these settings are in force already; `ledgerfed config show` lists them")
         now.config.require_successor(after.config)
@@ -197,7 +208,7 @@ def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what
         replaced = _announced_votes(voter, file)
         moved = _announce(voter, motion, after)
         BallotBox(voter.directory).drop(one for one in replaced if label(one) != label(motion))
-        return replace(moved, notes=(*notes, *moved.notes))
+        return replace(moved, notes=(*notes, *scoring_changes_in_words(file, after), *moved.notes))
     try:
         require_applicable(change, members, file.config.capacity)
     except VerificationError as error:

@@ -144,6 +144,8 @@ class Voting:
         if carried is None and view.owner == me:
             carried = tally.by_owner(motions)
         if carried is not None and carried != self._carried:
+            for after in planned(file, motions):  # no node can derive a newcomer's size from the chain
+                self._running.store.blobs.put(after.config.to_bytes())
             self._send_at = view.block + TURN_BLOCKS * [*carried.voters, me].index(me)
         self._carried = carried
         asked = [Remark(identity(NoOwner()), RENOUNCED)] if has_renounced(view) else []

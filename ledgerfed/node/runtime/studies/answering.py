@@ -13,13 +13,11 @@ from ledgerfed.data.tables.source import Source
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.declared_sizes import own_size_in_words
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.join_client import require_named
 from ledgerfed.membership.modality_tables import Places, UnknownModalityError, resolved_places
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import (
     configuration_for,
@@ -33,7 +31,7 @@ from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.node.runtime.chain.embedded import BLOCK_SECONDS, known_place
 from ledgerfed.node.runtime.founding import measured_block_seconds
-from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.progress import Reporter, tell_size
 from ledgerfed.node.runtime.site import Site, founders_site
 from ledgerfed.node.runtime.storage.directory import (
     own_signer,
@@ -49,6 +47,7 @@ from ledgerfed.node.runtime.studies.new_modality import refusal_in_study
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.node.runtime.studies.recording import about, about_data, add_own_answer
 from ledgerfed.node.runtime.studies.site_view import admitted, require_allowed
+from ledgerfed.node.runtime.studies.stated_sizes import study_sizes
 from ledgerfed.node.runtime.task import task_for, task_named
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.charter import (
@@ -224,9 +223,9 @@ def unsigned_proposal(
     with book.draft() as folder:
         founder = task.found(folder, replace(founder, decisions=decisions), tell)
         stake = task.stake(founders_site(folder, founder, tell), founder.decisions)
-        _report_size(stake, founder.decisions, tell)
         proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
         config = configuration_for(proposal, len(invited))
+        tell_size(tell, stake, config)
         proposal = replace(proposal, planned=config.hash())
         configuration_for(proposal, least)  # the settings must also hold with the fewest members
         startup = replace(
@@ -333,14 +332,17 @@ def approve_study(
                 rules,
             )
         else:
-            _report_size(stake, settings, tell)
+            tell_size(tell, stake, config)
         if (exposes := tuple(dict.fromkeys([*before, *exposed]))) != before or not is_signed:
             said: dict[str, Any] = {"stake": stake, "least": least, "lowers": lowers, "exposes": exposes}
             signed = _signed(signer, record, Stance.APPROVE, rules=rules, **said)
             add_own_answer(book, record, signed, **rows)
         elif rows and newest is not None:  # an answer names no rows, so the one that stands covers these
             note(book.home, "approve anew", record.name, **about(newest), **rows)
-    return book.record_in(folder)
+    record = book.record_in(folder)
+    for line in study_sizes(record, file):
+        tell("sizes", f"sizes: {line}")
+    return record
 
 
 def rules_to_sign(record: StudyRecord, member: bytes, brought: Contribution, site: Site) -> tuple[Rule, ...]:
@@ -544,11 +546,6 @@ def _require_true_chain(home: Path, record: StudyRecord) -> None:
             f"{record.name!r} is proposed for another chain or block time ({stated:g} s) than this site "
             f"finds ({seconds:g} s); decline it, and ask for a new proposal"
         )
-
-
-def _report_size(stake: DeclaredSize | None, settings: Settings, tell: Reporter) -> None:
-    if stake is not None:
-        tell("size", own_size_in_words(stake, of_network=settings.agrees_on_sizes), **stake.document())
 
 
 def _require_invited(record: StudyRecord, member: bytes) -> None:
