@@ -44,6 +44,7 @@ from ledgerfed.cli.simulate_line import UnsettledTableError
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.status import status
 from ledgerfed.cli.study import study_app
+from ledgerfed.cli.study_cross_site import study_cross_site
 from ledgerfed.cli.study_option import add_study_option
 from ledgerfed.cli.study_release import study_release
 from ledgerfed.cli.terms import terms_app
@@ -68,6 +69,7 @@ app = typer.Typer(
     rich_markup_mode=None,  # with frames and colours, help takes twice as long
 )
 study_app.command("release")(study_release)
+study_app.command("cross-site")(study_cross_site)
 app.add_typer(study_app, name="study")
 app.add_typer(audit_app, name="audit")
 app.add_typer(chain_app, name="chain")

@@ -184,7 +184,7 @@ def study_approve(
         view = study_view(directory, name, tell, brought=brought, task=brought.task, checks_table=False)
         for line in (*view.brief_lines(), _the_rest(name)):
             say(line)
-        _confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
+        confirm(f"Use these files in {name!r}?" if is_member else f"Approve {name!r}?")
     with acting(ethics=ethics):
         approve_study(directory, name, brought, tell)
     view = study_view(directory, name, tell, task=brought.task)
@@ -314,7 +314,7 @@ def study_close(
         require_output_fit(output, directory)
     summary_named(directory, name)
     if erase and not yes:
-        _confirm(f"{ERASES} Erase {name!r}?")
+        confirm(f"{ERASES} Erase {name!r}?")
     closing = close_study(directory, name, reason=reason, erase=erase, output=output, rpc=rpc)
     runs = node_runs(directory)
     is_untold = not runs and closing.state not in ("root", "no part")
@@ -364,7 +364,8 @@ def _tell_signed(
     emit({**(more or {}), **study.document(), "node_runs": runs}, as_json=as_json, lines=lines)
 
 
-def _confirm(question: str) -> None:
+def confirm(question: str) -> None:
+    """Ask at the terminal; ConfigurationError: there is none, or the answer is no."""
     if sys.stdin is None or not sys.stdin.isatty():
         raise ConfigurationError(f"{question} There is no terminal to ask at; add --yes if you agree")
     sys.stderr.write(f"{question} [y/N] ")

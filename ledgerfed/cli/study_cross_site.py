@@ -1,0 +1,77 @@
+"""`ledgerfed study cross-site`: a member's part in a cross-site evaluation, and its result.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated, Unpack, cast
+
+import typer
+
+from ledgerfed.cli import options
+from ledgerfed.cli.flags import flag, value_of, with_flags
+from ledgerfed.cli.output import emit, say
+from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.cli.study import Ethics, Name, Yes, confirm
+from ledgerfed.sdk.keywords import ApproveKeywords, ClientKeywords, TableKeywords
+from ledgerfed.sdk.signature import declared
+
+
+class CrossSiteKeywords(TableKeywords, ClientKeywords, total=False):
+    """Those keywords of `study approve` that name a client and its data."""
+
+
+@with_flags("name folder again yes data modality ethics directory as_json")
+def study_cross_site(
+    name: Name,
+    folder: Annotated[Path, typer.Argument(help="The folder whose files the members exchange.")],
+    again: Annotated[bool, typer.Option("--again", help="Train and score anew, after a correction.")] = False,
+    yes: Yes = False,
+    data: Annotated[str, typer.Option(help="Your table, for the Transformer.", show_default=False)] = "",
+    modality: Annotated[list[str] | None, flag(ApproveKeywords, "modalities")] = None,
+    ethics: Ethics = "",
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+    **given: Unpack[CrossSiteKeywords],
+) -> None:
+    """Look for reversed labels before a network trains.
+
+    Each site trains a model alone, and the others evaluate it. Such a model discloses more than an update, so
+    the command says what would leave this site, and asks. The result only warns.
+
+    The proposer runs it first, and the others before `ledgerfed study approve`, with the same options for
+    their clients. Repeat it when the others' files have arrived.
+
+    Example: ledgerfed study cross-site net exchange --client client.py:make
+    """
+    from ledgerfed.membership.studies.book import StudyBook
+    from ledgerfed.node.runtime.storage.directory import require_founded
+    from ledgerfed.sdk.studies import contribution_of
+    from ledgerfed.store.site_record import acting
+    from ledgerfed.tasks.network.cross_site.member import CrossSiteMember
+
+    def consent(disclosure: list[str]) -> None:
+        for line in disclosure:
+            say(line)
+        if not yes:
+            confirm("Share that?")
+
+    book = StudyBook(directory)
+    require_founded(book.home)
+    record = book.named(name)
+    member = CrossSiteMember(record, folder)
+    defaults = {keyword: option.default for keyword, (_, option) in declared(ApproveKeywords).items()}
+    keywords = {**defaults, **given, "modalities": value_of(ApproveKeywords, "modalities", modality)}
+    brought = contribution_of(directory, name, data, cast("ApproveKeywords", keywords))
+    with acting(ethics=ethics):
+        member.contribute(brought.site(record.folder, TerminalReporter(as_json=False)), consent, again=again)
+    state = member.state()
+    lines = state.result.lines()
+    if state.awaited:
+        lines.append(
+            f"not complete: it waits for {', '.join(state.awaited)} to run this command with the files now "
+            f"in {folder}; then repeat it here"
+        )
+    emit({**state.result.document(), "awaited": [*state.awaited]}, as_json=as_json, lines=lines)
