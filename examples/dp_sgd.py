@@ -67,11 +67,14 @@ class PrivateClient:
             weights -= LEARNING_RATE * noisy / (SAMPLE * len(y))
         return [weights.astype(np.float32)], len(y), {}
 
-    def evaluate(self, parameters, _config):
+    def evaluate(self, parameters, config):
         x, y = self.held_out
         logits = x @ parameters[0]
         loss = np.mean(np.logaddexp(0, logits) - y * logits)
-        return float(loss), len(y), {"accuracy": float(np.mean((logits > 0) == y))}
+        metrics = {"accuracy": float(np.mean((logits > 0) == y))}
+        if config.get("scoring") or config.get("cross_site"):  # another member's work is being checked
+            metrics |= lf.scoring_metrics(logits, y, kind="logits", loss=loss)
+        return float(loss), len(y), metrics
 
 
 clients = [PrivateClient(seed) for seed in range(1, 6)]

@@ -42,11 +42,14 @@ class Client:
             w2 -= LEARNING_RATE * hidden.T @ error
         return [w1, b1, w2], len(y), {}
 
-    def evaluate(self, parameters, _config):
+    def evaluate(self, parameters, config):
         x, y = self.held_out
         _, logits = forward(parameters, x)
         loss = np.mean(np.logaddexp(0, logits) - y * logits)
-        return float(loss), len(y), {"accuracy": float(np.mean((logits > 0) == y))}
+        metrics = {"accuracy": float(np.mean((logits > 0) == y))}
+        if config.get("scoring") or config.get("cross_site"):  # another member's work is being checked
+            metrics |= lf.scoring_metrics(logits, y, kind="logits", loss=loss)
+        return float(loss), len(y), metrics
 
 
 class SignFlipper(Client):

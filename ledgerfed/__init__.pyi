@@ -27,6 +27,8 @@ from ledgerfed.tasks.forecast.member import Member
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 from ledgerfed.tasks.network.clients.scoring_metrics import scoring_metrics
 from ledgerfed.tasks.network.clients.torch_client import TorchClient
+from ledgerfed.tasks.network.cross_site.result import CrossSiteEvaluation
+from ledgerfed.tasks.network.cross_site.simulation import cross_site_evaluation
 from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
 from ledgerfed.tasks.risk.member import RiskMember
@@ -49,6 +51,7 @@ __all__ = [
     "ConfigurationError",
     "Consortium",
     "ConsortiumStudy",
+    "CrossSiteEvaluation",
     "CumulativeIncidence",
     "Description",
     "Design",
@@ -84,6 +87,7 @@ __all__ = [
     "TrustInputs",
     "Windows",
     "authenticate",
+    "cross_site_evaluation",
     "decide",
     "deploy",
     "load_family",

@@ -14,6 +14,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import CLIENT_LOG
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.tasks.network.clients.class_names import class_note
 from ledgerfed.tasks.network.clients.clients import ClientLearner
 from ledgerfed.tasks.network.clients.distillation import DistillingLearner
 from ledgerfed.tasks.network.clients.learner import Learner
@@ -93,6 +94,8 @@ def client_learners(
             second = stack.enter_context(worker())
             with loading(client, site.tell):
                 app = OwnApp.checked(first, second, site.home, config, basis)
+            if note := class_note(app.learner.class_names, basis.classes):
+                site.tell.once("note", note)
             yield Learners(trainer=app.learner, scorer=app.learner, workers=(first, second), app=app)
             return
         own: ClientLearner | DistillingLearner
@@ -113,6 +116,8 @@ def client_learners(
             learners = Learners(trainer=trainer, scorer=scorer, workers=(first, second))
         with loading(client, site.tell):
             own.check()
+        if note := class_note(own.class_names, basis.classes):
+            site.tell.once("note", note)
         yield learners
 
 

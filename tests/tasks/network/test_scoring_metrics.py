@@ -30,6 +30,7 @@ def test_every_form_of_two_classes_gives_the_loss_of_a_glm_with_an_offset():
     logit = logits[:, 1] - logits[:, 0]
     risk = special.expit(logit)
     expected = {"refitted_loss": glm_loss(logit, labels), "agreement": np.corrcoef(risk, labels)[0, 1]}
+    expected["null_loss"] = glm_loss(np.zeros(len(labels)), labels)
     for outputs, targets, kind in [
         (logits, labels, None),
         (logits, labels.astype(float), None),
@@ -84,7 +85,7 @@ def test_a_bias_and_an_absent_class_change_nothing():
 @pytest.mark.parametrize("width", [1, 2])
 def test_one_class_has_no_loss_and_no_agreement(label, width):
     metrics = lf.scoring_metrics(classes(2)[0][:, :width], np.full(200, label), kind="logits")
-    assert metrics == pytest.approx({"refitted_loss": 0})
+    assert metrics == {"refitted_loss": 0, "null_loss": 0}
 
 
 @pytest.mark.parametrize("value", [math.nan, math.inf, -math.inf, 1e200])
@@ -96,6 +97,7 @@ def test_an_output_that_is_not_finite_gives_an_infinite_loss(value, kind):
 def test_the_clients_loss_sets_the_scale():
     outputs, targets = [3.0, 7.0], [2.0, 4.0]
     assert [refitted(outputs, targets, loss=loss) for loss in (None, 5, 2.5, 10)] == [1, 1, 0.5, 2]
+    assert lf.scoring_metrics([4.0, 4.0], targets, loss=1)["null_loss"] == 0.5
 
 
 @pytest.mark.parametrize(

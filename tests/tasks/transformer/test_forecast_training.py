@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from support.forecast.forecast_transformers import PLAN, cyclic, repeating, transformer_member
+from support.network.builtin_scoring import require_scoring_metrics
 
 import ledgerfed as lf
 from ledgerfed.errors import FitError
@@ -53,6 +54,13 @@ def test_a_nodes_worker_learns_and_picks_up_new_rows_in_the_next_round(tmp_path:
         cyclic(30).to_csv(tmp_path / "rows.csv", index=False)
         with pytest.raises(FitError, match="needs a series of 43 values"):
             learner.train(first.vector, 3)
+
+
+def test_a_nodes_worker_gives_its_size_and_the_scoring_metrics(tmp_path: Path) -> None:
+    transformer_member(tmp_path, repeating())
+    spec, options = worker(tmp_path, PLAN.text(), remembered(tmp_path))
+    with WorkerClient(spec, options=options) as client:
+        require_scoring_metrics(client)
 
 
 def test_a_simulation_gains_from_the_transformer_and_refuses_a_sign_flip(tmp_path: Path) -> None:

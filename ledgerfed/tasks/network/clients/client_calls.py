@@ -9,7 +9,7 @@ import logging
 import math
 import sysconfig
 import traceback
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -19,6 +19,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 
 from ledgerfed.errors import FitError
+from ledgerfed.tasks.network.clients.class_names import ClassNames, stated_class_names
 from ledgerfed.tasks.network.clients.frozen import (
     frozen_hash,
     frozen_names,
@@ -110,6 +111,21 @@ class CheckedClient:
             if given is not None and not (resolution and 0 < resolution < math.inf):
                 raise FitError(f"the client's weight_resolution is {_shown(given)}; give a number above 0")
             return Traits(digest, resolution, self._keras_names())
+
+    def class_names(self, note: Callable[[str], object] = _log.warning) -> ClassNames | None:
+        """Return the names that the client states, if any; `note` is told of malformed ones."""
+        with members_code("the client's class_names"):
+            return stated_class_names(getattr(self._client, "class_names", None), note)
+
+    @property
+    def num_examples(self) -> int | None:
+        """What the client says that `fit` will return; None unless that is a positive integer.
+
+        Many of Flower's clients have a dict under this name, which is no fault.
+        """
+        with members_code("the client's num_examples"):
+            number = _number(getattr(self._client, "num_examples", None))
+        return int(number) if number and number.is_integer() and 0 < number <= _MAX_EXAMPLES else None
 
     def get_personal(self) -> dict[str, Array]:
         """Return the arrays that the client wants kept over restarts; most clients have none."""

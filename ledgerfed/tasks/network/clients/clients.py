@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import warnings
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Any, Final, Protocol
 
 import numpy as np
@@ -19,6 +20,7 @@ from ledgerfed.protocol.network_basis import (
     Tensor,
     require_tensors,
 )
+from ledgerfed.tasks.network.clients.class_names import ClassNames, class_note, require_same_classes
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, Config, Traits
 from ledgerfed.tasks.network.clients.grid import scale_for, small_weights
 from ledgerfed.tasks.network.clients.learner import Evaluated, Trained, Vector
@@ -36,6 +38,7 @@ class Client(Protocol):
     """A model and its data. An attribute `parameter_names` may name the arrays; else they are numbered.
 
     `config` holds the round's number as `server_round` and `current_round`, and the member's own keys.
+    Optional attributes: `class_names`, in the order of the class numbers, and `num_examples`, as `fit` gives.
     """
 
     def get_parameters(self, config: Config) -> Sequence[Array]:
@@ -50,6 +53,10 @@ class Client(Protocol):
 
 class Checked(Protocol):
     """A learner that can compare its member's model with the federation's."""
+
+    @property
+    def class_names(self) -> ClassNames | None:
+        """The names that the member states, if any."""
 
     def check(self) -> None:
         """Raise FitError if they differ."""
@@ -70,8 +77,13 @@ class ClientLearner:
         timeout: float | None = None,
     ) -> None:
         self._client, self._tensors = CheckedClient(client, MAX_VALUES), basis.tensors
-        self._pinned = basis.pinned
+        self._pinned, self._classes = basis.pinned, basis.classes
         self._config, self._turns = with_keys(config or {}), Turns(timeout)
+
+    @cached_property
+    def class_names(self) -> ClassNames | None:
+        """The names that the client states, if any."""
+        return self._client.class_names()
 
     def check(self) -> None:
         """Compare the client's own model with the federation's, before any round; FitError: they differ."""
@@ -96,6 +108,7 @@ class ClientLearner:
         return Evaluated(loss if math.isfinite(loss) else math.inf, examples, metrics)
 
     def _check(self) -> None:
+        require_same_classes(self.class_names, self._classes)
         if self._pinned is not None:
             _require_frozen(self._pinned, self._client.traits(round_config(self._config, 0), is_pinned=True))
         arrays = self._client.get_parameters(round_config(self._config, 0))
@@ -125,12 +138,24 @@ class ClientLearner:
 
 
 def check_pinned(basis: NetworkBasis, learners: Mapping[str, Checked]) -> None:
-    """Raise FitError with a member's name unless all members have the frozen weights that are pinned."""
-    for name, learner in learners.items() if basis.pinned is not None else ():
+    """Raise FitError with a member's name unless all have the pinned frozen weights and the same classes."""
+    agreed, whose = basis.classes, "the study's"
+    for name, learner in learners.items():
         try:
-            learner.check()
+            require_same_classes(learner.class_names, agreed, whose)
+            if agreed is None:
+                agreed, whose = learner.class_names, f"those of member {name!r}"
+            if basis.pinned is not None:
+                learner.check()
         except FitError as error:
             raise FitError(f"member {name!r}: {error}") from error
+
+
+def class_notes(learners: Mapping[str, object]) -> tuple[str, ...]:
+    """Return a line for each simulated member that states no class names, if another member does."""
+    stated = {name: getattr(learner, "class_names", None) for name, learner in learners.items()}
+    line = class_note(None, next(filter(None, stated.values()), None))
+    return tuple(f"member {name!r}: {line}" for name, own in stated.items() if line and own is None)
 
 
 def found(
@@ -147,7 +172,13 @@ def found(
     """
     checked, first = CheckedClient(client, MAX_VALUES), round_config(config or {}, 0)
     named = checked.named_arrays(first)
-    return basis_of(named, builtin=builtin, shard_size=shard_size, traits=checked.traits(first))
+    return basis_of(
+        named,
+        builtin=builtin,
+        shard_size=shard_size,
+        traits=checked.traits(first),
+        classes=checked.class_names(),
+    )
 
 
 def basis_of(
@@ -156,6 +187,7 @@ def basis_of(
     builtin: str | None = None,
     shard_size: int = SHARD_SIZE,
     traits: Traits | None = None,
+    classes: ClassNames | None = None,
 ) -> tuple[NetworkBasis, list[bytes]]:
     """Return the basis and the shards of a model that begins with these arrays; raises as `found`.
 
@@ -176,6 +208,7 @@ def basis_of(
             scale=scale,
             builtin=builtin,
             pinned=None if traits.frozen is None else bytes.fromhex(traits.frozen),
+            classes=classes,
         )
     except InvalidValueError as error:
         raise FitError(str(error)) from None

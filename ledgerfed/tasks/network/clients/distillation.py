@@ -11,6 +11,7 @@ data, which follows, makes it forget classes that the member lacks. A restart lo
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Final, Protocol
 
@@ -20,6 +21,7 @@ from ledgerfed.data.safetensors import read_stored
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, StoreError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.network_basis import MAX_VALUES, SCALE, SHARD_SIZE, NetworkBasis, Tensor
+from ledgerfed.tasks.network.clients.class_names import ClassNames, require_same_classes
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, Config
 from ledgerfed.tasks.network.clients.clients import Client, require_finite
 from ledgerfed.tasks.network.clients.export import write_arrays
@@ -76,7 +78,8 @@ def found_distillation(
     try:
         tensors = (Tensor(PREDICTIONS, predictions.shape),)
         shards = model_shards(np.zeros(predictions.size, np.float32), shard_size, SCALE)
-        return NetworkBasis(tensors, tuple(map(keccak, shards)), shard_size, SCALE, public.digest), shards
+        initial, classes = tuple(map(keccak, shards)), checked.class_names()
+        return NetworkBasis(tensors, initial, shard_size, SCALE, public.digest, classes=classes), shards
     except InvalidValueError as error:
         raise FitError(str(error)) from None
 
@@ -117,11 +120,17 @@ class DistillingLearner:
         )
         self._config, self._turns, self._state = with_keys(config or {}), Turns(timeout), state
         self._own: _Own | None = None
+        self._classes = basis.classes
 
     @property
     def parameters(self) -> list[Array]:
         """The arrays of the member's own model after its last round; none before the first."""
         return list(self._own.model.values()) if self._own else []
+
+    @cached_property
+    def class_names(self) -> ClassNames | None:
+        """The names that the client states, if any."""
+        return self._client.class_names()
 
     def save(self, path: Path) -> None:
         """Write the member's own model as safetensors; FitError: it has not been trained."""
@@ -131,6 +140,7 @@ class DistillingLearner:
         """Try the client on the public set and on its stored model, before any round; FitError: it fails."""
 
         def check() -> None:
+            require_same_classes(self.class_names, self._classes)
             config = round_config(self._config, 0)
             self._starting_point(config)
             _rehearse(self._client, self._public, self._predict(), config)

@@ -1,8 +1,8 @@
-"""The cross-entropy of logits, before and after one offset for each output is fitted to the targets.
+"""Losses before and after one offset for each output is fitted to the targets.
 
-The fit is a logistic or multinomial regression on an intercept, with the logits as its offset term
-(recalibration in the large; Steyerberg, Clinical Prediction Models, 2019, chapter 20). Arrays are finite
-float64 [rows, outputs]; targets are one-hot, or probabilities.
+The fit is a linear, logistic or multinomial regression on an intercept, with the outputs as its offset term
+(recalibration in the large). Arrays are finite
+float64 [rows, outputs]; the targets of logits are one-hot, or probabilities.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
 
@@ -49,6 +49,12 @@ def softmax_loss(logits: Array, targets: Array) -> float:
     return abs(float((targets * log_softmax(logits)).sum())) / len(targets)
 
 
+def refitted_squared_error(values: Array, targets: Array) -> float:
+    """Return the least mean squared error, which is the variance of the errors."""
+    errors = values - targets
+    return float((errors - errors[0]).var(0).mean())  # equal errors give exactly 0
+
+
 def refitted_binary_loss(logits: Array, targets: Array) -> float:
     """Return the least `binary_loss`, at which each label's mean probability is its frequency."""
     frequencies = targets.mean(0)
@@ -57,9 +63,12 @@ def refitted_binary_loss(logits: Array, targets: Array) -> float:
     low = -high
     for _ in range(_BISECTIONS):
         middle = (low + high) / 2
-        is_low = (sigmoid(logits + np.sinh(middle)).mean(0) < frequencies) | (frequencies == 1)
+        is_low = sigmoid(logits + np.sinh(middle)).mean(0) < frequencies
         low, high = np.where(is_low, middle, low), np.where(is_low, high, middle)
-    return binary_loss(logits + np.sinh(high), targets)
+    varies = (frequencies > 0) & (frequencies < 1)  # an infinite offset fits any other label without loss
+    if not varies.any():
+        return 0.0
+    return binary_loss((logits + np.sinh(high))[:, varies], targets[:, varies]) * float(varies.mean())
 
 
 def refitted_softmax_loss(logits: Array, targets: Array) -> float:

@@ -6,6 +6,7 @@ A worker imports this under the member's interpreter, so it needs the standard l
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from typing import Any, Final, Literal, TypeAlias, get_args
 
 import numpy as np
@@ -13,7 +14,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.network.clients import offsets
 from ledgerfed.tasks.network.clients.client_calls import Array, Metrics, as_array
-from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS
+from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS
 
 OutputKind: TypeAlias = Literal[
     "logits", "probabilities", "multilabel_logits", "multilabel_probabilities", "values"
@@ -21,6 +22,8 @@ OutputKind: TypeAlias = Literal[
 AGREEMENT: Final = "agreement"
 CROSS_SITE_ROWS: Final = 500
 """On so many rows at most, a client evaluates another site's own model."""
+NEGLIGIBLE: Final = 1e-6
+"""Below this share of another loss, a loss in single precision is rounding."""
 _LEAST_PROBABILITY: Final = 1e-12
 _ROUNDING: Final = 0.01
 """How far from 1 the sum of probabilities may be in half precision."""
@@ -48,6 +51,7 @@ def scoring_metrics(
         `refitted_loss`: the mean cross-entropy or squared error after one offset for each output has been
         fitted to these rows; inf if an output is not finite. `agreement`: the correlation of predicted
         probabilities or values with the targets; it is left out if either does not vary.
+        `null_loss`: the refitted loss of constant outputs, which is the targets' entropy or variance.
 
     Raises:
         InvalidValueError: the arguments do not fit one another, or `kind` is needed.
@@ -67,24 +71,24 @@ def scoring_metrics(
     if not (np.abs(outputs) < _LARGEST_OUTPUT).all():
         return {REFITTED_LOSS: math.inf}
 
+    refit: Callable[[Array, Array], float]
     if kind == "values":
-        predicted, errors = outputs, outputs - targets
-        plain, refitted = float(np.mean(errors**2)), float(errors.var(0).mean())
+        predicted = outputs
+        plain, refit = float(np.mean((outputs - targets) ** 2)), offsets.refitted_squared_error
     elif is_softmax:
-        logits = _class_logits(outputs, kind)
-        predicted = np.exp(offsets.log_softmax(logits))
-        plain, refitted = (
-            offsets.softmax_loss(logits, targets),
-            offsets.refitted_softmax_loss(logits, targets),
-        )
+        outputs = _class_logits(outputs, kind)
+        predicted = np.exp(offsets.log_softmax(outputs))
+        plain, refit = offsets.softmax_loss(outputs, targets), offsets.refitted_softmax_loss
     else:
-        logits = _label_logits(outputs, kind)
-        predicted = offsets.sigmoid(logits)
-        plain, refitted = offsets.binary_loss(logits, targets), offsets.refitted_binary_loss(logits, targets)
-    return {
-        REFITTED_LOSS: _rescale(min(refitted, plain), plain, loss),
-        **agreement_metric(predicted, targets),
-    }
+        outputs = _label_logits(outputs, kind)
+        predicted = offsets.sigmoid(outputs)
+        plain, refit = offsets.binary_loss(outputs, targets), offsets.refitted_binary_loss
+    refitted, null = min(plain, refit(outputs, targets)), refit(np.zeros_like(outputs), targets)
+    own = plain if loss is None else _read_loss(loss)
+    if not math.isfinite(own):
+        return {REFITTED_LOSS: math.inf}
+    scale = max(own, 0) / plain if plain > NEGLIGIBLE * null else 1.0
+    return {REFITTED_LOSS: scale * refitted, NULL_LOSS: scale * null, **agreement_metric(predicted, targets)}
 
 
 def agreement_metric(predicted: Array, targets: Array) -> Metrics:
@@ -94,6 +98,24 @@ def agreement_metric(predicted: Array, targets: Array) -> Metrics:
     predicted, targets = predicted - predicted.mean(0), targets - targets.mean(0)
     lengths = np.linalg.norm(predicted) * np.linalg.norm(targets)
     return {AGREEMENT: float(np.clip((predicted * targets).sum() / lengths, -1, 1))} if lengths else {}
+
+
+def masked_agreement_metric(predicted: Array, targets: Array, is_known: Array) -> Metrics:
+    """Return `agreement_metric` of the entries whose target is known."""
+
+    def centre(table: Array) -> Array:
+        means = table.sum(0, dtype=float, where=is_known) / is_known.sum(0).clip(1)
+        return np.where(is_known, table - means, 0)
+
+    return agreement_metric(centre(predicted), centre(targets)) if np.isfinite(predicted).all() else {}
+
+
+def spread_rows(count: int, most: int = CROSS_SITE_ROWS) -> Array:
+    """Return at most so many of `count` row numbers, always the same, one from each equal stretch."""
+    if count <= most:
+        return np.arange(count)
+    edges = np.arange(most + 1) * count // most
+    return np.random.default_rng(0).integers(edges[:-1], edges[1:])  # a fixed stride could hit one class
 
 
 def _as_table(name: str, given: Any) -> Array:
@@ -165,14 +187,9 @@ def _label_logits(outputs: Array, kind: OutputKind) -> Array:
     return np.asarray(np.log(outputs.clip(_LEAST_PROBABILITY) / (1 - outputs).clip(_LEAST_PROBABILITY)))
 
 
-def _rescale(refitted: float, plain: float, loss: Any) -> float:
-    """Return the refitted loss in the unit in which the `plain` one is the client's `loss`."""
-    if loss is None:
-        return refitted
+def _read_loss(loss: object) -> float:
     own = as_array(loss)
     if own.size != 1 or own.dtype.kind not in "iuf" or own.item() < -_ROUNDING:
         shown = f"{own.item()!r:.40}" if own.size == 1 else f"an array {list(own.shape)}"
         raise InvalidValueError(f"loss is {shown}; give the cross-entropy or squared error of these rows")
-    if not math.isfinite(own.item()):
-        return math.inf
-    return float(own.item()) * (refitted / plain) if plain else 0.0
+    return float(own.item())

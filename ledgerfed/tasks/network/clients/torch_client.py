@@ -5,14 +5,19 @@ A worker may import this under the member's interpreter, so it needs PyTorch and
 
 from __future__ import annotations
 
+import logging
+import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Sized
 from contextlib import AbstractContextManager
 from fnmatch import fnmatchcase
+from functools import cached_property
+from types import SimpleNamespace
 from typing import Any, Final
 
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError
+from ledgerfed.tasks.network.clients.class_names import read_class_names
 from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics
 from ledgerfed.tasks.network.clients.frozen import (
     frozen_names,
@@ -21,7 +26,18 @@ from ledgerfed.tasks.network.clients.frozen import (
     tensors_of,
     untied,
 )
+from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS
+from ledgerfed.tasks.network.clients.output_sample import OutputSample
 from ledgerfed.tasks.network.clients.randomness import ON_NODE, drawing_from
+from ledgerfed.tasks.network.clients.scoring_metrics import AGREEMENT, spread_rows
+from ledgerfed.tasks.network.clients.torch_data import (
+    count_rows,
+    is_indexed,
+    read_data,
+    split_batch,
+    take_rows,
+    to_tensor,
+)
 
 _missing: ImportError | None = None
 try:
@@ -32,7 +48,7 @@ except ImportError as error:  # raised by the constructor: `from ledgerfed impor
 
 Loss = Callable[[Any, Any], Any]
 """The mean loss of a batch, from the module's outputs and the targets."""
-_TARGET_KEYS: Final = ("label", "labels", "target", "y")
+_log = logging.getLogger("ledgerfed.neural")
 _TINY_RATE: Final = 5e-6
 """Below this learning rate, steps need a finer grid than the usual one."""
 
@@ -55,6 +71,8 @@ class TorchClient:
     must have the same frozen ones. By default that holds for a module of over 50 million values. `personal`
     layers are trained and stay with the member; they are given by name, by pattern or by class.
 
+    `class_names` are in the order of the class numbers. A member whose names differ is refused.
+
     Raises:
         InvalidValueError: the module, the data or a setting is none of that.
         ConfigurationError: PyTorch is not installed.
@@ -75,6 +93,7 @@ class TorchClient:
         seed: int | None = None,
         pin_frozen: bool | None = None,
         personal: str | type | Iterable[str | type] = (),
+        class_names: Sequence[str] | None = None,
     ) -> None:
         if _missing is not None:
             raise ConfigurationError("TorchClient needs PyTorch: pip install torch") from _missing
@@ -104,11 +123,19 @@ class TorchClient:
         self.parameter_names = list(self._state())
         if isinstance(learning_rate, float) and 0 < learning_rate < _TINY_RATE:
             self.weight_resolution = learning_rate / 256
-        self._train = _checked("train", train)
-        self._validation = self._train if validation is None else _checked("validation", validation)
+        self._train = read_data("train", train)
+        self._validation = self._train if validation is None else read_data("validation", validation)
         self._loss, self._optimizer, self._learning_rate = loss, optimizer or torch.optim.Adam, learning_rate
         self._epochs, self._distil_epochs, self._batch_size = epochs, distil_epochs, batch_size
         self._seed, self._round, self._calls = seed, 0, 0
+        self._is_told = False
+        if class_names is not None:
+            self.class_names = read_class_names(class_names)
+
+    @cached_property
+    def num_examples(self) -> int | None:
+        """The number of examples that `fit` returns; None if only reading the data would tell."""
+        return count_rows(self._train)
 
     def get_parameters(self, config: Config | None = None) -> list[Array]:  # noqa: ARG002 - Flower's signature
         """Return copies of the shared tensors of the module's `state_dict`; bfloat16 becomes float32."""
@@ -128,7 +155,7 @@ class TorchClient:
                     f"the module's {name!r} has the shape {list(tensor.shape)}, and the federation's is "
                     f"{list(array.shape)}; use the founder's architecture"
                 )
-            tensor.copy_(_to_tensor(array))
+            tensor.copy_(to_tensor(array))
             if name.endswith("running_var"):  # a federation under rules 6 may have a negative one
                 tensor.clamp_(min=0)
 
@@ -150,7 +177,7 @@ class TorchClient:
                 f"the stored personal layers and the module's differ in {min(odd)[0]!r}; name the same layers"
             )
         for name, array in arrays.items():
-            tensors[name].copy_(_to_tensor(array))
+            tensors[name].copy_(to_tensor(array))
 
     def fit(self, parameters: list[Array], config: Config) -> tuple[list[Array], int, Metrics]:
         """Train from `parameters`; return the new ones, and the examples and loss of the last epoch."""
@@ -159,25 +186,41 @@ class TorchClient:
         loss, examples = self._descend(self._train, self._own_loss, self._epochs, config, mu)
         return self.get_parameters(), examples, {"loss": loss}
 
-    def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:  # noqa: ARG002
-        """Return the mean loss, the number of examples and, for classes, the `accuracy`."""
+    def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:
+        """Return the mean loss, the number of examples and, for classes, the `accuracy`.
+
+        With `scoring` in the config, it adds the `refitted_loss` if offsets can be fitted under its loss.
+        With `cross_site`, it evaluates up to 500 rows, training rows included, and gives their `agreement`.
+        """
         self.set_parameters(parameters)
         self.module.eval()
-        total, examples, hits = 0.0, 0, []
+        if config and config.get("cross_site"):
+            return self._evaluate_cross_site()
+        is_scoring = bool(config and config.get("scoring"))
+        is_mean = self._loss is None or (
+            self._is_torchs_loss() and getattr(self._loss, "reduction", "mean") == "mean"
+        )
+        total, examples, hits, sample = 0.0, 0, [], OutputSample(is_mean=is_mean)
         with torch.no_grad(), self._seeded(0):
             for outputs, y in map(self._forward, self._batches(self._validation, shuffle=False)):
+                if is_scoring:
+                    sample.add(outputs, y)
                 total += float(self._own_loss(outputs, y)) * len(y)
                 examples += len(y)
                 if not y.is_floating_point() and (hit := _hits(_logits(outputs), y)) is not None:
                     hits.append(hit)
-        metrics = {"accuracy": float(torch.cat(hits).float().mean())} if hits else {}
+            metrics = {"accuracy": float(torch.cat(hits).float().mean())} if hits else {}
+            if is_scoring:
+                metrics |= (
+                    self._score(sample, REFITTED_LOSS) if math.isfinite(total) else {REFITTED_LOSS: math.inf}
+                )
         return total / max(examples, 1), examples, metrics
 
     def predict(self, x: Array) -> Array:
         """Return class probabilities, or the outputs of a regression, float32 [examples, ...]."""
         self.module.eval()
         with torch.no_grad():
-            parts = _to_tensor(x).split(self._batch_size)
+            parts = to_tensor(x).split(self._batch_size)
             outputs = torch.cat([_logits(self.module(self._placed(part))) for part in parts]).float()
         if self._gives_logits():
             outputs = outputs.sigmoid() if self._is_binary(outputs) else outputs.softmax(1)
@@ -186,8 +229,60 @@ class TorchClient:
     def distil(self, x: Array, targets: Array, config: Config) -> None:
         """Train the module towards `targets`, which are of the kind that `predict` returns."""
         loss = self._soft_loss if self._gives_logits() else _squared_error
-        data = _to_tensor(x), _to_tensor(targets)
+        data = to_tensor(x), to_tensor(targets)
         self._descend(data, lambda outputs, y: loss(_logits(outputs), y), self._distil_epochs, config)
+
+    def _evaluate_cross_site(self) -> tuple[float, int, Metrics]:
+        total, examples, sample = 0.0, 0, OutputSample(is_mean=True)
+        with torch.no_grad(), self._seeded(0):
+            for batch, rows in self._cross_site_batches():
+                outputs, y = self._forward(batch)
+                sample.add(outputs, y, rows)
+                total += float(self._own_loss(outputs, y)) * len(rows)
+                examples += len(rows)
+            return total / max(examples, 1), examples, self._score(sample, AGREEMENT)
+
+    def _cross_site_batches(self) -> Iterator[tuple[Any, list[int]]]:
+        """Yield batches, each with those of its rows that are drawn from all the member's data."""
+        parts = [self._train] if self._validation is self._train else [self._train, self._validation]
+        counts = [
+            count_rows(data)
+            or sum(len(split_batch(batch)[1]) for batch in self._batches(data, shuffle=False))
+            for data in parts
+        ]
+        drawn = spread_rows(sum(counts))
+        for data, count in zip(parts, counts, strict=True):
+            rows, drawn, source = drawn[drawn < count], drawn[drawn >= count] - count, data
+            if not len(rows):
+                continue
+            if is_indexed(data):
+                source, rows = take_rows(data, rows.tolist()), np.arange(len(rows))
+            for batch in self._batches(source, shuffle=False):
+                size = len(split_batch(batch)[1])
+                if (rows < size).any():
+                    yield batch, rows[rows < size].tolist()
+                rows = rows[rows >= size] - size
+
+    def _score(self, sample: OutputSample, metric: str) -> Metrics:
+        """Return one scoring metric; if the outputs or the loss allow none, log why, once."""
+
+        def loss(logits: Any, y: Any) -> Any:
+            return self._own_loss(SimpleNamespace(logits=logits) if sample.is_wrapped else logits, y)
+
+        problem = "its outputs are not one tensor with a row for each target, or a batch is too large"
+        try:
+            from ledgerfed.tasks.network.clients import torch_scoring
+
+            refit = torch_scoring.default_refit_metrics if self._loss is None else torch_scoring.refit_metrics
+            measure = torch_scoring.batch_agreement_metric if metric == AGREEMENT else refit
+            if sample.batches:
+                return measure(loss, sample.batches)
+        except Exception as error:  # noqa: BLE001 - the member's loss need not work on shifted outputs
+            problem = repr(error)
+        if not self._is_told:
+            self._is_told = True
+            _log.warning("TorchClient returns no %s: %s; see ledgerfed.scoring_metrics", metric, problem)
+        return {}
 
     def _descend(
         self, data: Any, loss_of: Loss, epochs: int, config: Config, mu: float = 0
@@ -240,7 +335,7 @@ class TorchClient:
         return (torch.utils.data.default_collate([data[at] for at in rows.tolist()]) for rows in batches)
 
     def _forward(self, batch: Any) -> tuple[Any, Any]:
-        inputs, y = _split(batch)
+        inputs, y = split_batch(batch)
         if isinstance(inputs, dict):
             outputs = self.module(**{name: self._placed(part) for name, part in inputs.items()})
         else:
@@ -256,8 +351,7 @@ class TorchClient:
 
     def _own_loss(self, outputs: Any, y: Any) -> Any:
         if self._loss is not None:
-            is_torchs = getattr(self._loss, "__module__", "").startswith("torch.")
-            return self._loss(_logits(outputs) if is_torchs else outputs, y)
+            return self._loss(_logits(outputs) if self._is_torchs_loss() else outputs, y)
         outputs = _logits(outputs)
         if y.is_floating_point():
             return _squared_error(outputs, y)
@@ -269,6 +363,9 @@ class TorchClient:
                 )
             return self._soft_loss(outputs, y.to(outputs.dtype))
         return functional.cross_entropy(outputs, y.long().reshape(len(y), *outputs.shape[2:]))
+
+    def _is_torchs_loss(self) -> bool:
+        return getattr(self._loss, "__module__", "").startswith("torch.")
 
     def _soft_loss(self, outputs: Any, targets: Any) -> Any:
         """Return the cross-entropy with probabilities; after a median they need not sum to one."""
@@ -284,7 +381,9 @@ class TorchClient:
         if self._uses(*_binary_losses(), torch.nn.CrossEntropyLoss, functional.cross_entropy):
             return True
         with self._seeded(0):
-            return not _split(next(iter(self._batches(self._train, shuffle=False))))[1].is_floating_point()
+            return not split_batch(next(iter(self._batches(self._train, shuffle=False))))[
+                1
+            ].is_floating_point()
 
     def _uses(self, *losses: Any) -> bool:
         return self._loss in losses or type(self._loss) in losses
@@ -319,34 +418,6 @@ def _logits(outputs: Any) -> Any:
     return getattr(outputs, "logits", outputs)
 
 
-def _checked(name: str, data: Any) -> Any:
-    """Return data as a tuple of tensors, a `Dataset`, or batches that can be read again and again."""
-    if isinstance(data, tuple | list) and all(hasattr(part, "shape") for part in data):
-        parts = tuple(map(_to_tensor, data))
-        lengths = [len(part) for part in parts]
-        if len(parts) < 2 or len(set(lengths)) > 1 or not lengths[0]:
-            raise InvalidValueError(f"{name} has arrays of {lengths} examples; give x and y, equally long")
-        return parts
-    is_batches = isinstance(data, Iterable) and not isinstance(data, Iterator | str | Mapping)
-    if hasattr(data, "shape") or not (is_batches or isinstance(data, torch.utils.data.Dataset)):
-        raise InvalidValueError(f"{name} is a {type(data).__name__}; give (x, y), a Dataset or a DataLoader")
-    return list(data) if isinstance(data, tuple) else data
-
-
-def _split(batch: Any) -> tuple[Any, Any]:
-    """Return the inputs of a batch, as a list or by keyword, and its targets."""
-    if isinstance(batch, tuple | list) and len(batch) > 1:
-        return batch[:-1], batch[-1]
-    key = next((key for key in _TARGET_KEYS if key in batch), None) if isinstance(batch, Mapping) else None
-    if key is None:
-        raise FitError(
-            f"a batch, a {type(batch).__name__}, has no targets; make it (x, y), or a dict with one of the "
-            f"keys {', '.join(_TARGET_KEYS)}"
-        )
-    inputs = {name: part for name, part in batch.items() if name != key}
-    return inputs if len(inputs) > 1 else list(inputs.values()), batch[key]
-
-
 def _squared_error(outputs: Any, y: Any) -> Any:
     if outputs.numel() != y.numel():
         raise FitError(
@@ -362,12 +433,6 @@ def _hits(outputs: Any, y: Any) -> Any:
         return None
     chosen = outputs > 0 if outputs.numel() == y.numel() else outputs.argmax(min(1, outputs.ndim - 1))
     return chosen.flatten() == y.flatten() if chosen.numel() == y.numel() else None
-
-
-def _to_tensor(values: Any) -> Any:
-    return (
-        values if torch.is_tensor(values) else torch.from_numpy(np.require(values, requirements=("C", "W")))
-    )
 
 
 def _to_numpy(tensor: Any) -> Array:

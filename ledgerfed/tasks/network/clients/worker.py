@@ -71,6 +71,7 @@ class WorkerClient:
         self._process: WorkerProcess | None = None
         self._turn = threading.Lock()
         self._closed = False
+        self._class_names: list[str] | None = None
 
     def __enter__(self) -> Self:
         return self
@@ -101,6 +102,18 @@ class WorkerClient:
                 self._discard()
             finally:
                 self._turn.release()
+
+    @property
+    def class_names(self) -> list[str] | None:
+        """The names that the client states, if any; reading them starts the worker."""
+        self.start()
+        return self._class_names
+
+    @property
+    def num_examples(self) -> int | None:
+        """What the client says that `fit` will return, if it does; reading it starts the worker."""
+        examples: int | None = self._call("num_examples", [], {})[0]["examples"]
+        return examples
 
     def get_parameters(self, config: Config) -> list[Array]:
         """Return the arrays of the client's model."""
@@ -196,6 +209,7 @@ class WorkerClient:
             self._discard()  # the member may correct the file before the next round
             raise
         self.is_app, self.notes = head["is_app"], tuple(head["notes"])
+        self._class_names = head["classes"]
 
     def _interpreter(self) -> Path:
         if self._python is None:

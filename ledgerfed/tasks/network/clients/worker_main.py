@@ -67,7 +67,8 @@ def _serve(inbox: queue.SimpleQueue[Message], replies: IO[bytes]) -> NoReturn:
                 notes = list[str]()
                 loaded = load_client(head["spec"], head["options"], notes.append)
                 client = CheckedClient(loaded, head["limit"])
-                head, arrays = {"is_app": is_loaded_app(loaded), "notes": notes}, []
+                classes = client.class_names(notes.append)
+                head, arrays = {"is_app": is_loaded_app(loaded), "notes": notes, "classes": classes}, []
             elif head["call"] == "configure":
                 head, arrays = {"keys": configured(head["spec"], head["number"])}, []
             elif head["call"] == "app":
@@ -99,6 +100,8 @@ def _answer(client: CheckedClient, call: str, arrays: list[Array], config: dict[
     if call == "evaluate":
         loss, examples, metrics = client.evaluate(arrays, config)
         return {"loss": loss, "examples": examples, "metrics": metrics}, []
+    if call == "num_examples":
+        return {"examples": client.num_examples}, []
     if call == "predict":
         return {}, [client.predict(arrays[0])]
     if call == "distil":

@@ -16,6 +16,7 @@ import numpy as np
 from ledgerfed.data.modalities.raw_windows import Samples
 from ledgerfed.errors import FitError
 from ledgerfed.tasks.network.clients.schedule import Schedule
+from ledgerfed.tasks.network.clients.scoring_metrics import masked_agreement_metric, spread_rows
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
 from ledgerfed.tasks.transformer.model.risk_inputs import WAVEFORM, Examples, Inputs, RiskNetwork, selected
 from ledgerfed.tasks.transformer.model.risk_split import held_out
@@ -23,6 +24,10 @@ from ledgerfed.tasks.transformer.model.transformer import PatchTransformer
 from ledgerfed.tasks.transformer.model.transformer import (
     torch as torch,  # from there, its absence is one line
 )
+
+# isort: split
+from ledgerfed.tasks.network.clients.torch_links import Link
+from ledgerfed.tasks.network.clients.torch_scoring import refit_metrics
 
 SCHEDULE: Final = Schedule(steps=12, batch_size=32, learning_rate=0.2)
 SCORED: Final = 1024
@@ -49,6 +54,11 @@ class RiskClient:
         self._kept: tuple[Examples, Examples, Examples] | None = None
         self.parameter_names = [*network.architecture.shapes]
 
+    @property
+    def num_examples(self) -> int | None:
+        """The number of training cases; None while there is none."""
+        return len(self._split(0)[0].cohort) or None
+
     def get_parameters(self, config: Mapping[str, Any]) -> list[Samples]:  # noqa: ARG002
         """Return the present weights; the first ones follow from the architecture alone."""
         return [tensor.numpy().copy() for tensor in self._module.state_dict().values()]
@@ -72,7 +82,8 @@ class RiskClient:
             len(chances), (schedule.steps, schedule.batch_size), p=chances / chances.sum()
         ):
             optimiser.zero_grad()
-            loss = self._loss(_augmented(selected(training.inputs, batch), rng), rows[batch], log(factor))
+            logits = self._forward(_augmented(selected(training.inputs, batch), rng))
+            loss = _loss(logits + log(factor), _outcomes(rows[batch]))
             loss.backward()
             losses.append(loss.item())
             torch.nn.utils.clip_grad_norm_(weights, 1.0, foreach=True)
@@ -82,22 +93,35 @@ class RiskClient:
     def evaluate(
         self, parameters: Sequence[Any], config: Mapping[str, Any]
     ) -> tuple[float, int, dict[str, float]]:
-        """Return the log loss of the held-out cases, and their number; FitError: there is none."""
-        scored = self._split(int(config["server_round"]))[1]
+        """Return the log loss of the held-out cases, their number, and the scoring metric that is asked for.
+
+        Raises:
+            FitError: no case is held out.
+        """
+        number = int(config["server_round"])
+        if config.get("cross_site"):
+            examples = self._examples(number)
+            scored = examples[np.isin(np.arange(len(examples.cohort)), spread_rows(len(examples.cohort)))]
+        else:
+            scored = self._split(number)[1]
         if not len(scored.cohort):
             raise FitError("there are too few cases to hold one out; add the outcomes of a second patient")
         self._load(parameters)
-        with torch.inference_mode():
-            return float(self._loss(scored.inputs, scored.cohort.rows(self._basis))), len(scored.cohort), {}
+        with torch.no_grad():
+            logits = self._forward(scored.inputs)
+        rows, metrics = scored.cohort.rows(self._basis), {}
+        if config.get("cross_site"):
+            metrics = masked_agreement_metric(logits.sigmoid().numpy(), rows.events, rows.at_risk > 0)
+        elif config.get("scoring"):
+            metrics = refit_metrics(_loss, [(logits, _outcomes(rows))], Link.LABEL_LOGITS)
+        return float(_loss(logits, _outcomes(rows))), len(scored.cohort), metrics
 
     def _load(self, parameters: Sequence[Any]) -> None:
         tensors = map(torch.tensor, parameters)
         self._module.load_state_dict(dict(zip(self.parameter_names, tensors, strict=True)))
 
-    def _loss(self, inputs: Inputs, rows: RiskRows, offset: float = 0.0) -> Any:
-        made = self._module({name: torch.from_numpy(values) for name, values in inputs.items()}) + offset
-        at_risk, events = torch.from_numpy(rows.at_risk), torch.from_numpy(rows.events)
-        return (at_risk * torch.nn.functional.softplus(made) - events * made).sum(dim=1).mean()
+    def _forward(self, inputs: Inputs) -> Any:
+        return self._module({name: torch.from_numpy(values) for name, values in inputs.items()})
 
     def _split(self, round_number: int) -> tuple[Examples, Examples]:
         """Return the cases to train on, and those to score on."""
@@ -107,6 +131,16 @@ class RiskClient:
             step = max(1, -(-int(held.sum()) // SCORED))
             self._kept = examples, examples[~held], examples[held & (np.cumsum(held) % step == 0)]
         return self._kept[1:]
+
+
+def _outcomes(rows: RiskRows) -> Any:
+    """Return the share at risk and the events, [cases, 2, intervals]."""
+    return torch.from_numpy(np.stack([rows.at_risk, rows.events], axis=1))
+
+
+def _loss(logits: Any, outcomes: Any) -> Any:
+    at_risk, events = outcomes.unbind(1)
+    return (at_risk * torch.nn.functional.softplus(logits) - events * logits).sum(dim=1).mean()
 
 
 def _oversampling(rows: RiskRows) -> float:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import numpy as np
 import pandas as pd
 import pytest
+from support.network.builtin_scoring import require_scoring_metrics
 from support.risk.beat_files import all_sites, patients
 
 import ledgerfed as lf
 from ledgerfed.data.safetensors import read_stored
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.tasks.transformer.simulation import risk
 
 pytestmark = [pytest.mark.slow, pytest.mark.torch, pytest.mark.filterwarnings("ignore::UserWarning")]
 
@@ -41,7 +45,9 @@ def test_every_member_gets_a_network_that_finds_the_events_of_new_patients(tmp_p
     assert read_stored(tmp_path / "model.safetensors")
 
 
-def test_an_event_log_without_recordings_trains_a_hazard():
+def test_an_event_log_without_recordings_trains_a_hazard(monkeypatch):
+    founding = Mock(wraps=risk.found)
+    monkeypatch.setattr(risk, "found", founding)
     rng, log, sensors = np.random.default_rng(0), [], []
     for number, life in enumerate(rng.integers(40, 80, 12)):
         log.append((f"m{number}", life, 1, f"plant {number % 4}"))
@@ -51,6 +57,7 @@ def test_an_event_log_without_recordings_trains_a_hazard():
     fed = lf.simulate_risk_transformer(outcomes, {"sensors": pd.concat(sensors)}, horizon=12, rounds=5)
     assert set(fed.weights().split) == {"unit"}
     assert fed.compare().query("model == 'transformer'").auroc.min() > 0.95
+    require_scoring_metrics(founding.call_args.args[0])
 
 
 @pytest.mark.parametrize(

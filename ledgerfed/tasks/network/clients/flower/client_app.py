@@ -15,6 +15,7 @@ from ledgerfed.tasks.network.clients.flower.grid import QUERIES
 from ledgerfed.tasks.network.clients.flower.records import numbers_in
 from ledgerfed.tasks.network.clients.flower.refusal import RefusedAppError
 from ledgerfed.tasks.network.clients.flower.strategies import SECURE_AGGREGATION
+from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS
 
 _CLIPPING: Final = "only clips for a server that adds the noise; run DP-SGD in the ClientApp"
 _REFUSED_MODS: Final = {
@@ -98,6 +99,7 @@ def metrics_of(reply: Any) -> Metrics:
 def loss_name(metrics: Mapping[str, float], chosen: str | None) -> str | None:
     """Return which metric is the loss; None if none is. FitError: that is not clear."""
     names = [name for name in metrics if "loss" in name.lower() and not name.rpartition(".")[2].isdigit()]
+    names = [name for name in names if name not in (REFITTED_LOSS, NULL_LOSS)]
     if chosen is not None:
         names = [chosen] if chosen in metrics else []
     elif "loss" in names:

@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.network_basis import MAX_VALUES
+from ledgerfed.tasks.network.clients.class_names import ClassNames
 from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.tasks.network.clients.flower.refusal import RefusedAppError
 from ledgerfed.tasks.network.clients.flower.state import AppState
@@ -48,7 +49,7 @@ class Survey:
     `model` is its first one by name; it is empty for a lone ClientApp with handlers. `plan` has the keys that
     its `strategy` maps to, and `notes` what has no counterpart; a lone ClientApp has neither. The
     strategy lets at least `fewest` nodes train, whatever its fraction is. `node_config` is what the member's
-    options give. Only a founder has the `traits`.
+    options give. Only a founder has the `traits` and the `classes`.
     """
 
     model: dict[str, Array]
@@ -60,6 +61,7 @@ class Survey:
     fewest: int
     node_config: Config
     traits: Traits | None = None
+    classes: ClassNames | None = None
 
 
 class HostedApp:
@@ -98,7 +100,14 @@ class HostedApp:
             fewest=head.get("fewest", 0),
             node_config=head["node_config"],
             traits=self.traits(self.members[0], arrays) if founds and arrays else None,
+            classes=self.class_names(self.members[0]) if founds else None,
         )
+
+    def class_names(self, member: AppMember) -> ClassNames | None:
+        """Return the names that a member's app states, if any."""
+        head, _ = self._ask("classes", member=member)
+        self.notes = self.notes | dict.fromkeys(head["notes"])
+        return None if head["classes"] is None else tuple(head["classes"])
 
     def traits(self, member: AppMember, model: Sequence[Array], *, is_pinned: bool = False) -> Traits:
         """Return `frozen_rest.app_traits` of a member's app, which is tried on this model."""

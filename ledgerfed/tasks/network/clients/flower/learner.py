@@ -9,6 +9,7 @@ import numpy as np
 
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.tasks.network.clients.class_names import ClassNames
 from ledgerfed.tasks.network.clients.client_calls import Array, Config, Metrics, Traits
 from ledgerfed.tasks.network.clients.clients import ClientLearner, basis_of, to_arrays
 from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp, Survey
@@ -29,7 +30,7 @@ def first_model(survey: Survey) -> tuple[NetworkBasis, list[bytes]]:
             "the app has no first weights, which come from a ServerApp; found the federation with the app's "
             "folder as the client, and give its strategy the model's arrays"
         )
-    return basis_of(survey.model, traits=survey.traits)
+    return basis_of(survey.model, traits=survey.traits, classes=survey.classes)
 
 
 class AppLearner:
@@ -40,6 +41,11 @@ class AppLearner:
         app.names = app.names or [tensor.name for tensor in basis.tensors]
         self._has_loss = survey.evaluates
         self._trainer = ClientLearner(_AsClient(app, member, survey, basis), basis)
+
+    @property
+    def class_names(self) -> ClassNames | None:
+        """The names that the member's app states, if any."""
+        return self._trainer.class_names
 
     def check(self) -> None:
         """Compare the app's first model with the federation's; FitError: they differ."""
@@ -69,6 +75,10 @@ class _AsClient:
         self._app, self._member, self._first = app, member, survey.model
         self._tensors = basis.tensors
         self.parameter_names = [*survey.model] or None
+
+    @property
+    def class_names(self) -> ClassNames | None:
+        return self._app.class_names(self._member)
 
     def get_parameters(self, config: Config) -> list[Array]:
         del config

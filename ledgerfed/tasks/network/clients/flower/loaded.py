@@ -16,6 +16,7 @@ from flwr import app as flower
 from flwr import common
 
 from ledgerfed.errors import FitError
+from ledgerfed.tasks.network.clients.class_names import stated_class_names
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, members_code
 from ledgerfed.tasks.network.clients.flower import client_app
 from ledgerfed.tasks.network.clients.flower.aggregation import overrides_aggregation, try_aggregation
@@ -53,6 +54,7 @@ class LoadedApp:
         answers = {
             "survey": self._survey,
             "traits": self._traits,
+            "classes": self._classes,
             "instruction": self._instruction,
             "certified": self._certified,
             "evaluated": self._evaluated,
@@ -120,6 +122,18 @@ class LoadedApp:
 
         handlers = (lambda: self._evaluate(trial, arrays), train)
         return asdict(app_traits(handlers, arrays, self._options, is_pinned=request["is_pinned"])), []
+
+    def _classes(self, request: Request, _: list[Array]) -> Message:
+        """Return the class names in the node config, else in the run config, else of a NumPyClient."""
+        context, notes = self._context(request), list[str]()
+        for config in context.node_config, context.run_config:
+            if (given := config.get("class_names", config.get("class-names"))) is not None:
+                return {"classes": stated_class_names(given, notes.append), "notes": notes}, []
+        try:
+            classes = self._legacy_client(request).class_names(notes.append)
+        except FitError as error:  # that costs the member its rounds, and does not end a simulation
+            classes, notes = None, [str(error)]
+        return {"classes": classes, "notes": notes}, []
 
     def _instruction(self, request: Request, _: list[Array]) -> Message:
         if self._load_server is None:
@@ -230,16 +244,21 @@ class LoadedApp:
         return list(own) if [one.shape for one in own.values()] == [one.shape for one in arrays] else None
 
     def _modules_arrays(self, request: Request) -> dict[str, Array]:
+        client = self._legacy_client(request)
+        with suppress(FitError):  # it has neither parameters nor one module, or is no NumPyClient
+            return client.named_arrays({})
+        return {}
+
+    def _legacy_client(self, request: Request) -> CheckedClient:
+        """Return what the app's `client_fn` makes; without one, a client that has nothing."""
         make = client_app.client_fn_of(self._client)
         if make is None:
-            return {}
+            return CheckedClient(None, 0)
         with members_code("the app's client_fn"):
             takes_cid = "cid" in make.__code__.co_varnames[:1] if hasattr(make, "__code__") else False
             context = self._context(request)
             client = make(str(context.node_config.get("partition-id", 0)) if takes_cid else context)
-        with suppress(FitError):  # it has neither parameters nor one module, or is no NumPyClient
-            return CheckedClient(client, request["limit"]).named_arrays({})
-        return {}
+        return CheckedClient(client, request["limit"])
 
 
 def _replies(request: Request, model: Any) -> list[Reply]:

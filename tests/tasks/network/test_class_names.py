@@ -1,0 +1,135 @@
+"""Members whose class names differ are refused; and what else a client states reaches the node."""
+
+import math
+import runpy
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+from support.network import flower_apps as apps
+
+import ledgerfed as lf
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.tasks.network.clients.class_names import read_class_names, require_same_classes
+from ledgerfed.tasks.network.clients.clients import basis_of
+from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp
+from ledgerfed.tasks.network.clients.worker import WorkerClient
+from ledgerfed.tasks.network.own_learners import client_learners, client_worker
+
+SOURCE = """
+import numpy as np
+import ledgerfed as lf
+
+steps = iter(range(1, 100))
+
+class Client:
+    def __init__(self, names=None, examples=2):
+        self.class_names, self.num_examples = names, examples
+    def get_parameters(self, config):
+        return [np.zeros(2)]
+    def fit(self, parameters, config):
+        return [parameters[0] + [0.1, 0.1 * next(steps)]], 2, {}
+    def evaluate(self, parameters, config):
+        return 1.0, 2, lf.scoring_metrics(parameters[0], [2.0, 6.0])
+    def predict(self, x):
+        return x
+    def distil(self, x, targets, config):
+        pass
+"""
+PETS = ("cat", "dög")
+
+
+@pytest.fixture
+def make(tmp_path):
+    (tmp_path / "client.py").write_text(SOURCE)
+    return runpy.run_path(str(tmp_path / "client.py"))["Client"]
+
+
+@pytest.mark.parametrize("given", [PETS, np.array(PETS), "cat, dög", ["cat", "do\u0308g"]])
+def test_names_come_in_several_forms(given):
+    assert read_class_names(given) == PETS
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        {*PETS},
+        "cat",
+        ["a", ""],
+        ["a", None],
+        ["a", "\x1b[2J"],
+        ["a", "\ud800"],
+        ["a", "b" * 129],
+        range(10**9),
+    ],
+)
+def test_malformed_names_get_one_short_line(given):
+    with pytest.raises(lf.InvalidValueError, match=r"^[ -ÿ]{30,160}$"):
+        read_class_names(given)
+
+
+def test_long_lists_are_shown_where_they_differ():
+    names = read_class_names(range(1000))
+    with pytest.raises(lf.FitError, match=r"'499', '501'.*'499', '500'.*at class 500"):
+        require_same_classes(names[:500] + names[501:], names)
+
+
+@pytest.mark.parametrize("public", [None, np.eye(2)])
+@pytest.mark.parametrize(("founders", "whose"), [(PETS, "the study's"), (None, "those of member '1'")])
+def test_a_simulation_refuses_another_order(make, founders, whose, public):
+    with pytest.raises(lf.FitError, match=rf"'3'.*\['dög', 'cat'\], and {whose} are \['cat', 'dög'\]"):
+        lf.simulate_network([make(founders), make(PETS), make(), make(PETS[::-1])], 1, public=public)
+
+
+def test_members_without_a_list_of_names_train_and_are_told(make):
+    fed = lf.simulate_network([make(PETS), make(PETS), make(), make({"cat": 0})], 1)
+    assert NetworkBasis.from_bytes(fed.basis.to_bytes()).classes == PETS
+    assert sum("the study's classes are ['cat', 'dög']" in note for note in fed.notes) == 2
+
+
+@pytest.mark.integration
+@pytest.mark.usefixtures("make")
+def test_a_node_reads_names_size_and_metrics_from_its_worker(tmp_path):
+    basis, events = basis_of({"0": np.zeros(2)}, classes=PETS)[0], []
+
+    def load(**options):
+        client = OwnClient(client="client.py:Client", workdir=str(tmp_path), options=options)
+        site = SimpleNamespace(home=tmp_path, client=client, tell=CallbackReporter(events.append))
+        return client_learners(site, basis, lambda: client_worker(tmp_path, client))
+
+    with pytest.raises(lf.ConfigurationError, match="the order differs"), load(names=PETS[::-1]):
+        pass
+    with load(names=PETS) as learners:
+        assert learners.workers[0].num_examples == 2
+        assert learners.scorer.evaluate(np.zeros(2), 1).metrics == {"refitted_loss": 4, "null_loss": 4}
+        assert learners.scorer.evaluate(np.full(2, np.nan), 1).metrics == {"refitted_loss": math.inf}
+    with load(examples={"trainset": 2}) as learners:
+        assert learners.workers[0].num_examples is None
+    assert sum("the client states none" in str(event) for event in events) == 1
+
+
+@apps.needs_flower
+@pytest.mark.parametrize("is_legacy", [False, True])
+def test_an_app_without_ledgerfed_installed_states_metrics_and_names(tmp_path, is_legacy):
+    head, options = "import ledgerfed as lf\n", {}
+    if is_legacy:
+        call = '{"rows": 60}', f"lf.scoring_metrics(parameters[0], TRUTH)\n    class_names = {PETS}"
+        app = apps.write_app(tmp_path, head + apps.edited(apps.LEGACY_CLIENT, call), apps.LEGACY_SERVER)
+    else:
+        call = '"eval_loss"', '**lf.scoring_metrics(msg.content["arrays"]["w"].numpy(), TRUTH), "mse_loss"'
+        app, options = (
+            apps.write_app(tmp_path, head + apps.edited(apps.CLIENT, call)),
+            {"class_names": "cat,dög"},
+        )
+    with WorkerClient(str(app), apps.flower_python(), options=options) as worker:
+        member = AppMember(node_config={"partition-id": 0})
+        hosted = HostedApp(worker, worker, [member], 4)
+        assert hosted.survey(founds=True).classes == PETS
+        for weight, refitted in (0.0, 2.32859375), (math.nan, math.inf):
+            metrics = hosted.evaluate(member, 1, [np.full(8, weight)]).metrics
+            assert metrics["refitted_loss"] == pytest.approx(refitted)
+    configs = [{}, {}, {"class_names": "dög,cat"}, {}]
+    with pytest.raises(lf.FitError, match=r"member '2'.*the order differs"):
+        lf.simulate_network(app, python=apps.flower_python(), options=options, node_config=configs)
