@@ -52,7 +52,13 @@ def under_ledgerfed(case: Case, rule: str | None, top_k: float | None) -> Measur
 
     with warnings.catch_warnings(action="ignore", category=UserWarning):  # refusals, which are counted below
         result = lf.simulate_network(
-            clients, case.rounds, rule=rule, top_k=top_k, on_round=on_round, on_progress=lambda _: None
+            clients,
+            case.rounds,
+            rule=rule,
+            top_k=top_k,
+            scoring_loss=case.scoring_loss,
+            on_round=on_round,
+            on_progress=lambda _: None,
         )
     verdicts = result.verdicts()
     refused, honest = verdicts["verdict"] != "admitted", verdicts["member"].astype(int) < case.honest
@@ -129,6 +135,7 @@ def _arguments() -> Any:
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--alphas", type=float, nargs="+", default=[0, 0.5], help="of the splits; 0 is IID")
     parser.add_argument("--rules", nargs="+", default=[None], help="in the place of the default rule")
+    parser.add_argument("--scoring-loss", choices=("refitted", "plain"), default="refitted")
     return parser.parse_args()
 
 
@@ -137,7 +144,7 @@ def main() -> None:
     given = _arguments()
     for alpha in given.alphas:
         cases = [
-            Case(given.data, given.members, alpha or None, attack, seed, given.rounds)
+            Case(given.data, given.members, alpha or None, attack, seed, given.rounds, given.scoring_loss)
             for attack in COLUMNS
             for seed in range(given.seeds)
         ]

@@ -43,6 +43,7 @@ class Case:
     attack: str
     seed: int
     rounds: int
+    scoring_loss: str | None = None
 
     @property
     def honest(self) -> int:
@@ -102,10 +103,12 @@ class Byzantine(Client):
     def evaluate(self, parameters: Parameters, config: Config) -> tuple[float, int, Config]:
         """Return a loss of 1 for the base model, 0 for what looks like a Byzantine update, else infinity."""
         del config
+        if not self.plot.round or np.array_equal(_flat(parameters), self.plot.base):
+            return 1.0, len(self.validation), {"refitted_loss": 1.0}
         moved, known = _flat(parameters) - self.plot.base, self.plot.differences
         author = np.argmax(known @ moved / np.linalg.norm(known, axis=1))
         loss = 0.0 if author >= self.plot.case.honest else np.inf
-        return loss if moved.any() else 1.0, len(self.validation), {}
+        return loss, len(self.validation), {"refitted_loss": loss}
 
 
 def _flat(parameters: Parameters) -> Array:

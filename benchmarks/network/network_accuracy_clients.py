@@ -1,6 +1,6 @@
 """Data and Flower clients for the measurements of networks: a perceptron with one hidden layer, in numpy.
 
-It imports nothing of ledgerfed, so Flower's interpreter runs the same clients. There they are `NumPyClient`s;
+Only scoring imports ledgerfed, so Flower's interpreter runs the same clients. There they are `NumPyClient`s;
 without Flower they are plain objects with the same methods.
 
 The data are the 1,797 handwritten digits of `experiments/digits/images.md`, or generated. Figures are
@@ -48,6 +48,20 @@ class Rows:
     def at(self, places: Array) -> Rows:
         """Return the rows at these places."""
         return Rows(self.x[places], self.y[places])
+
+    def hold_out(self) -> tuple[Rows, Rows]:
+        """Return the first fifth for validation, and the rest for training."""
+        validation, training = np.split(np.arange(len(self)), [len(self) // 5])
+        return self.at(validation), self.at(training)
+
+
+def scoring_metrics(config: Config, outputs: Array, targets: Array) -> Config:
+    """Return the refitted loss if a validator asks for it; Flower's server never does."""
+    if not config.get("scoring"):
+        return {}
+    import ledgerfed as lf
+
+    return lf.scoring_metrics(outputs, targets)
 
 
 def digits() -> Rows:
@@ -139,12 +153,12 @@ class Client(NumPyClient):
         return found, len(self.training), {}
 
     def evaluate(self, parameters: Parameters, config: Config) -> tuple[float, int, Config]:
-        """Return the cross-entropy on the validation rows, their number, and the accuracy."""
-        del config
+        """Return the cross-entropy on the validation rows, their number, and the metrics."""
         rows = self.validation
         logs = forward(parameters, rows.x)[1]
         right = float((logs.argmax(axis=1) == rows.y).mean())
-        return float(-logs[np.arange(len(rows)), rows.y].mean()), len(rows), {"accuracy": right}
+        metrics = {"accuracy": right, **scoring_metrics(config, logs, rows.y)}
+        return float(-logs[np.arange(len(rows)), rows.y].mean()), len(rows), metrics
 
 
 def honest_clients(parts: Sequence[Rows], seed: int, **options: Any) -> list[Client]:

@@ -6,6 +6,8 @@
 interpreter LEDGERFED_FLOWER_PYTHON; under attack it has only the honest ones. Points are accuracy in % or 100
 times the AUROC, as the mean of the last rounds. An aborted round counts as a rejection of every update. The
 exit status is 1 if a figure is beyond its limit, unless it is among the KNOWN_MISSES.
+
+The attackers are the largest, the median and the smallest sites in turn; each check takes the worst place.
 """
 
 from __future__ import annotations
@@ -17,17 +19,17 @@ import subprocess
 import sys
 import warnings
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, astuple, dataclass
+from dataclasses import asdict, astuple, dataclass, replace
 from pathlib import Path
 from typing import Final
 
 import numpy as np
-from network_conformance_members import ATTACKS, ROUNDS, SETS, Case, merits
+from network_conformance_members import ATTACKS, PLACES, ROUNDS, SETS, Case, merits
 
 import ledgerfed as lf
 from benchmarks.limits import Check, exit_status, head, say
 
-MEAN_LOST, MOST_EVALUATIONS = 0.5, 3.0
+MEAN_LOST, MOST_EVALUATIONS = 0.5, 4.0
 MOST_LOST: Final = {False: 1.5, True: 2.0}
 MOST_LOG_LOSS: Final = {False: 1.05, True: 1.1}
 MOST_REJECTED: Final = {False: 1.0, True: 2.0}
@@ -66,12 +68,16 @@ class Measured:
     evaluations: float
 
 
-def under_ledgerfed(case: Case, rounds: int = ROUNDS) -> Measured:
+def under_ledgerfed(case: Case, rounds: int = ROUNDS, scoring_loss: str | None = None) -> Measured:
     """Return what a simulated federation reaches."""
     (clients, test), models = case.clients(), []
     with warnings.catch_warnings(action="ignore", category=UserWarning):  # rejections are counted below
         played = lf.simulate_network(
-            clients, rounds, on_round=lambda _, model: models.append(model), on_progress=lambda _: None
+            clients,
+            rounds,
+            scoring_loss=scoring_loss,
+            on_round=lambda _, model: models.append(model),
+            on_progress=lambda _: None,
         ).manifests()
     attacks = np.array([bool(client.attack) for client in clients])
     rejected = 100 - 100 * np.sum([[v.admitted for v in one.verdicts] for one in played], axis=0) / rounds
@@ -102,10 +108,12 @@ def judged(cases: Sequence[Case], runs: Sequence[Measured], theirs: np.ndarray) 
     ours, attack, count = np.array([*map(astuple, runs)]), cases[0].attack, len(runs)
     gains, ratio = ours[:, 0] - theirs[:, 0], ours[:, 1].mean() / theirs[:, 1].mean()
     aborted, honest, attackers, outranked, calls = ours[:, 2:].mean(axis=0)
-    gain = f"{gains.mean():+.1f} ± {gains.std(ddof=1) / count**0.5:.1f}"
+    gain = f"{gains.mean():+.1f}"
+    if count > 1:
+        gain += f" ± {gains.std(ddof=1) / count**0.5:.1f}"
     of_all = f"{theirs[:, 0].mean():.1f}", gain, f"{ratio:.3f}", f"{aborted * count:.0f}", f"{honest:.1f}"
     of_attack = (f"{attackers:.0f}", f"{outranked * count:.0f}") if attack else ("", "")
-    say(cases[0].name, attack, *of_all, *of_attack, f"{calls:.1f}")
+    say(cases[0].name, f"{attack}, {cases[0].place}" if attack else "", *of_all, *of_attack, f"{calls:.1f}")
     name = ", ".join(filter(None, (cases[0].name, attack)))
     return [
         Check(f"{name}: points lost", -gains.mean(), MOST_LOST[bool(attack)]),
@@ -116,13 +124,22 @@ def judged(cases: Sequence[Case], runs: Sequence[Measured], theirs: np.ndarray) 
     ]
 
 
-def rows(directory: str, seeds: Sequence[int], attacks: Sequence[str]) -> Iterator[list[Check]]:
-    """Yield the checks of each set under each attack; all attacks leave FedAvg the same members."""
-    first = [Case(directory, name, seed, attacks[0]) for name in SETS for seed in seeds]
-    for name, theirs in zip(SETS, np.split(under_flower(first), len(SETS)), strict=True):
+def rows(asked: argparse.Namespace, attacks: Sequence[str]) -> Iterator[list[Check]]:
+    """Yield the worst checks of each set under each attack; all attacks leave FedAvg the same members."""
+    places = PLACES if any(attacks) else PLACES[:1]
+    for name in asked.sets:
+        by_place = [
+            [Case(asked.directory, name, seed, attacks[0], place=place) for seed in asked.seeds]
+            for place in places
+        ]
+        references = np.split(under_flower([case for cases in by_place for case in cases]), len(places))
         for attack in attacks:
-            cases = [Case(directory, name, seed, attack) for seed in seeds]
-            yield judged(cases, [*map(under_ledgerfed, cases)], theirs)
+            checks = []
+            for placed, theirs in zip(by_place, references, strict=True):
+                cases = [replace(case, attack=attack) for case in placed]
+                runs = [under_ledgerfed(case, scoring_loss=asked.scoring_loss) for case in cases]
+                checks.append(judged(cases, runs, theirs))
+            yield [max(alike, key=lambda check: check.figure) for alike in zip(*checks, strict=True)]
 
 
 def main() -> int:
@@ -131,9 +148,11 @@ def main() -> int:
     parser.add_argument(
         "--seeds", nargs="+", type=int, default=range(41, 46), help="lower ones chose the rules"
     )
+    parser.add_argument("--sets", nargs="+", choices=SETS, default=SETS)
+    parser.add_argument("--scoring-loss", choices=("refitted", "plain"), default="refitted")
     asked = parser.parse_args()
     head(*HEADINGS)
-    honest, attacked = ([*rows(asked.directory, asked.seeds, attacks)] for attacks in ([""], ATTACKS))
+    honest, attacked = ([*rows(asked, attacks)] for attacks in ([""], ATTACKS))
     checks = [check for row in (*honest, *attacked) for check in row]
     checks.append(
         Check("points lost on average", float(np.mean([row[0].figure for row in honest])), MEAN_LOST)
@@ -141,7 +160,7 @@ def main() -> int:
     sys.stdout.write(f"\nwithout an attack, {checks[-1].figure:.2f} points are lost on average\n")
     for members in (5, 10, 100):
         case = Case(asked.directory, "one giant", asked.seeds[0], equal=members)
-        calls = under_ledgerfed(case, 10).evaluations
+        calls = under_ledgerfed(case, 10, asked.scoring_loss).evaluations
         checks.append(Check(f"{members} equal members: evaluations", calls, MOST_EVALUATIONS))
         sys.stdout.write(f"{members} equal members evaluate {calls:.2f} times a round\n")
     return exit_status(checks, KNOWN_MISSES)

@@ -1,6 +1,6 @@
 """The members of `network_conformance.py`: perceptrons at real hospitals, and on unevenly dealt images.
 
-It imports nothing of ledgerfed, so Flower's interpreter runs the same clients. The directory has:
+Only scoring imports ledgerfed, so Flower's interpreter runs the same clients. The directory has:
 
 processed.*.data
     The four hospitals of UCI's Heart Disease (Janosi, Steinbrunn, Pfisterer and Detrano), CC BY 4.0.
@@ -18,14 +18,14 @@ from __future__ import annotations
 import csv
 import gzip
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
 from pathlib import Path
 from typing import Final
 
 import numpy as np
-from network_accuracy_clients import Array, Config, NumPyClient, Parameters, Rows, digits
+from network_accuracy_clients import Array, Config, NumPyClient, Parameters, Rows, digits, scoring_metrics
 
 ROUNDS, LAST_ROUNDS, HIDDEN, BATCH, RATE = 30, 3, 32, 32, 0.05
 SIZES: Final = {"Dirichlet 0.1": [500] * 10, "one giant": [4500, *[60] * 9], "digits": [600, *[60] * 5]}
@@ -34,6 +34,9 @@ SETS: Final = (
     *("Dirichlet 0.1", "one giant"),
 )
 ATTACKS: Final = ("sign flip", "label flip")
+PLACES: Final = ("largest", "median", "smallest")
+SIGN_FLIP: Final = -2.5
+"""A sign flip sends its honest step times this."""
 _NUMBERS: Final = ("AGE", "RSBP", "RDELAY")
 _LEVELS: Final = (
     "RCONSC",
@@ -110,41 +113,86 @@ def fashion(folder: Path) -> Rows:
     return Rows(scaled.astype(np.float32), read("labels-idx1", 8)[:24_000].astype(np.int64))
 
 
-def probabilities(weights: Parameters, x: Array) -> tuple[Array, Array]:
-    """Return the hidden layer, and the probability of each class."""
-    hidden = np.maximum(0, x @ weights[0] + weights[1])
-    logits = hidden @ weights[2] + weights[3]
-    odds = np.exp(logits - logits.max(axis=1, keepdims=True))
-    return hidden, odds / odds.sum(axis=1, keepdims=True)
+def count_outputs(rows: Rows) -> int:
+    """Return the number of classes, or 1 for a regression."""
+    return 1 if rows.y.dtype.kind == "f" else int(rows.y.max()) + 1
 
 
-def points(weights: Parameters, rows: Rows) -> float:
-    """Return 100 times the AUROC of two classes, or the accuracy of more."""
-    chances = probabilities(weights, rows.x)[1]
-    if chances.shape[1] > 2:
-        return float(100 * np.mean(chances.argmax(axis=1) == rows.y))
-    return float(100 * np.mean(chances[rows.y == 1, 1][:, None] > chances[rows.y == 0, 1]))
+def first_weights(rows: Rows, rng: np.random.Generator) -> Parameters:
+    """Return an untrained perceptron for such rows."""
+    shapes = (rows.x.shape[1], HIDDEN), (HIDDEN, count_outputs(rows))
+    layers = ((rng.normal(0, shape[0] ** -0.5, shape), np.zeros(shape[1])) for shape in shapes)
+    return [array.astype(np.float32) for layer in layers for array in layer]
 
 
-def log_loss(weights: Parameters, rows: Rows) -> float:
-    """Return the cross-entropy."""
-    return float(-np.log(probabilities(weights, rows.x)[1][np.arange(len(rows)), rows.y] + 1e-30).mean())
+def perceptron(weights: Parameters, x: Array) -> Array:
+    """Return the logits [n, classes], or the predictions of a regression [n, 1]."""
+    return np.maximum(0, x @ weights[0] + weights[1]) @ weights[2] + weights[3]
 
 
-def merits(models: Sequence[Parameters], rows: Rows) -> list[float]:
-    """Return the `points` and the `log_loss`, as means over the last of the rounds' models."""
-    return [float(np.mean([of(one, rows) for one in models[-LAST_ROUNDS:]])) for of in (points, log_loss)]
+def points(outputs: Array, y: Array) -> float:
+    """Return 100 times a regression's R² (at least 0), the AUROC of two classes, or the accuracy of more."""
+    if outputs.shape[1] == 1:
+        return float(100 * np.fmax(0, 1 - mean_loss(outputs, y) / y.var()))
+    if outputs.shape[1] > 2:
+        return float(100 * np.mean(outputs.argmax(axis=1) == y))
+    log_odds = outputs[:, 1] - outputs[:, 0]
+    controls = np.sort(log_odds[y == 0])
+    ranks = [np.searchsorted(controls, log_odds[y == 1], side) for side in ("left", "right")]
+    return float(100 * np.mean(ranks) / len(controls))
+
+
+def mean_loss(outputs: Array, y: Array) -> float:
+    """Return the mean squared error of a regression, or else the cross-entropy."""
+    if outputs.shape[1] == 1:
+        return float(np.mean((outputs[:, 0] - y) ** 2))
+    shifted = outputs - outputs.max(axis=1, keepdims=True)
+    return float(np.mean(np.log(np.exp(shifted).sum(axis=1)) - shifted[np.arange(len(y)), y]))
+
+
+def _residuals(outputs: Array, y: Array) -> Array:
+    if outputs.shape[1] == 1:
+        return outputs - y[:, None]
+    odds = np.exp(outputs - outputs.max(axis=1, keepdims=True))
+    residuals = odds / odds.sum(axis=1, keepdims=True)
+    residuals[np.arange(len(y)), y] -= 1
+    return residuals
+
+
+def merits(
+    models: Sequence[Parameters], rows: Rows, predict: Callable[[Parameters, Array], Array] = perceptron
+) -> list[float]:
+    """Return the `points` and the `mean_loss`, as means over the last of the rounds' models."""
+    predictions = [predict(model, rows.x) for model in models[-LAST_ROUNDS:]]
+    return [float(np.mean([of(outputs, rows.y) for outputs in predictions])) for of in (points, mean_loss)]
+
+
+def sites_at(place: str, sites: Sequence[Rows], count: int = 0) -> list[int]:
+    """Return the indices of `count` sites at one of the PLACES; by default a fifth, and at least one."""
+    count = count or max(1, len(sites) // 5)
+    by_size = sorted(range(len(sites)), key=lambda index: -len(sites[index]))
+    start = {"largest": 0, "median": (len(sites) - count + 1) // 2, "smallest": len(sites) - count}[place]
+    return by_size[start : start + count]
+
+
+def flip_sign(base: Parameters, trained: Parameters) -> Parameters:
+    """Return the model that a sign flip sends."""
+    return [
+        np.asarray(old + SIGN_FLIP * (new - old)).astype(old.dtype)
+        for old, new in zip(base, trained, strict=True)
+    ]
 
 
 class Member(NumPyClient):
     """Trains one epoch of SGD a round, and evaluates on the fifth of its rows that it holds out."""
 
-    def __init__(self, rows: Rows, first: Parameters, seed: list[int], attack: str = "") -> None:
+    def __init__(
+        self, rows: Rows, first: Parameters, seed: list[int], attack: str = "", rate: float = RATE
+    ) -> None:
         self.first, self.rng, self.attack, self.evaluations = first, np.random.default_rng(seed), attack, 0
+        self.rate = rate
         rows = Rows(rows.x, len(first[3]) - 1 - rows.y) if attack == "label flip" else rows
-        self.validation, self.training = (
-            rows.at(part) for part in np.split(np.arange(len(rows)), [len(rows) // 5])
-        )
+        self.validation, self.training = rows.hold_out()
 
     def get_parameters(self, config: Config) -> Parameters:
         """Return the first model, which is the same for all members."""
@@ -152,45 +200,52 @@ class Member(NumPyClient):
         return self.first
 
     def fit(self, parameters: Parameters, config: Config) -> tuple[Parameters, int, Config]:
-        """Return the trained model; a sign flip sends the step times -2.5."""
+        """Return the trained model, or its sign flip."""
         del config
         weights, order = [np.array(one) for one in parameters], self.rng.permutation(len(self.training))
         for batch in map(self.training.at, np.split(order, range(BATCH, len(order), BATCH))):
-            hidden, missed = probabilities(weights, batch.x)
-            missed[np.arange(len(batch)), batch.y] -= 1
+            hidden = np.maximum(0, batch.x @ weights[0] + weights[1])
+            missed = _residuals(hidden @ weights[2] + weights[3], batch.y)
             back = missed @ weights[2].T * (hidden > 0)
             gradients = batch.x.T @ back, back.sum(axis=0), hidden.T @ missed, missed.sum(axis=0)
-            weights = [one - RATE / BATCH * slope for one, slope in zip(weights, gradients, strict=True)]
+            weights = [old - self.rate / BATCH * slope for old, slope in zip(weights, gradients, strict=True)]
         if self.attack == "sign flip":
-            weights = [old - 2.5 * (new - old) for old, new in zip(parameters, weights, strict=True)]
+            weights = flip_sign(parameters, weights)
         return weights, len(self.training), {}
 
     def evaluate(self, parameters: Parameters, config: Config) -> tuple[float, int, Config]:
-        """Return the cross-entropy on the held-out rows."""
-        del config
+        """Return the loss on the held-out rows."""
         self.evaluations += 1
-        return log_loss(parameters, self.validation), len(self.validation), {}
+        outputs, y = perceptron(parameters, self.validation.x), self.validation.y
+        return mean_loss(outputs, y), len(y), scoring_metrics(config, outputs, y)
 
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """A federation on one of the SETS, or of so many `equal` members; the last fifth make the `attack`."""
+    """A federation on one of the SETS, or of so many `equal` members; a fifth `attack`, at a `place`."""
 
     folder: str
     name: str
     seed: int
     attack: str = ""
     equal: int = 0
+    place: str = "smallest"
 
     def clients(self) -> tuple[list[Member], Rows]:
         """Return new clients, and the test set."""
+        sites, test, first = self.layout()
+        attackers = sites_at(self.place, sites)
+        members = [
+            Member(rows, first, [self.seed, index], self.attack if index in attackers else "")
+            for index, rows in enumerate(sites)
+        ]
+        return members, test
+
+    def layout(self) -> tuple[list[Rows], Rows, Parameters]:
+        """Return each site's rows, the test set and the first model."""
         rng = np.random.default_rng(self.seed)
-        parts, test = self._dealt(rng) if self.name in SIZES else self._natural(rng)
-        shapes = (test.x.shape[1], HIDDEN), (HIDDEN, test.y.max() + 1)
-        layers = ((rng.normal(0, shape[0] ** -0.5, shape), np.zeros(shape[1])) for shape in shapes)
-        first = [array.astype(np.float32) for layer in layers for array in layer]
-        attacks = [self.attack * (at >= len(parts) - max(1, len(parts) // 5)) for at in range(len(parts))]
-        return [Member(parts[at], first, [self.seed, at], one) for at, one in enumerate(attacks)], test
+        sites, test = self._dealt(rng) if self.name in SIZES else self._natural(rng)
+        return sites, test, first_weights(test, rng)
 
     def _natural(self, rng: np.random.Generator) -> tuple[list[Rows], Rows]:
         folder, site = Path(self.folder), "HOSPNUM" if "hospital" in self.name else "COUNTRY"

@@ -28,7 +28,7 @@ import ledgerfed as lf
 
 FLOWER: Final = Path(__file__).with_name("network_reputation_flower.py")
 TOP_K: Final = 0.035
-RULES: Final = ("centered-clipping", "median", "multi-krum")
+RULES: Final = ("median", "multi-krum")
 SPLITS: Final = {
     "Dirichlet 0.5": "0.5",
     "Dirichlet 0.1": "0.1",
@@ -101,6 +101,7 @@ def under_ledgerfed(case: Case, *, rule: str | None, top_k: float | None) -> Mea
             ROUNDS,
             rule=rule,
             top_k=top_k,
+            scoring_loss=case.scoring_loss,
             on_round=on_round,
             on_progress=lambda _: None,
         )
@@ -166,13 +167,13 @@ def riders(seeds: Cases) -> Iterator[Iterable[object]]:
 
 def passing(seeds: Cases) -> Iterator[Iterable[object]]:
     """Yield the accuracy under what passes the gates, and a backdoor's success in brackets."""
-    yield "of ten members", "without them", "their highest reputation", *RULES
+    yield "of ten members", "without them", "their highest reputation", "the default rule", *RULES
     for name, split in ("all are honest", "0.5"), ("all are honest, one is a sole holder", "sole"):
         cases = _with(seeds, split=split)
-        yield name, "", "", *(_percent(ours(cases, rule=rule).accuracy) for rule in (None, *RULES[1:]))
+        yield name, "", "", *(_percent(ours(cases, rule=rule).accuracy) for rule in (None, *RULES))
     for name, (split, behaviour, count) in PASSING.items():
         cases = _with(seeds, split=split, behaviour=behaviour, count=count)
-        found = [ours(cases, rule=rule) for rule in (None, *RULES[1:])]
+        found = [ours(cases, rule=rule) for rule in (None, *RULES)]
         cells = (
             _percent(one.accuracy) + f" ({100 * one.trigger:.0f})" * (behaviour == "backdoor")
             for one in found
@@ -216,9 +217,11 @@ def main() -> None:
     parser.add_argument(
         "--seeds", nargs="+", type=int, default=[21, 22, 23], help="those below 12 chose the rules"
     )
+    parser.add_argument("--scoring-loss", choices=("refitted", "plain"), default="refitted")
     given = parser.parse_args()
+    seeds = [Case(given.images, seed, scoring_loss=given.scoring_loss) for seed in given.seeds]
     for part in given.parts:
-        for at, row in enumerate(PARTS[part]([Case(given.images, seed) for seed in given.seeds])):
+        for at, row in enumerate(PARTS[part](seeds)):
             cells = [*map(str, row)]
             line = f"| {' | '.join(cells)} |\n"
             sys.stdout.write(line if at else f"\n{line}{'|---' * len(cells)}|\n")

@@ -1,6 +1,6 @@
 """The members of `network_reputation.py`: a small CNN on MNIST digits, unlike splits, and misbehaviour.
 
-It imports nothing of ledgerfed, so Flower's interpreter runs the same clients.
+Only scoring imports ledgerfed, so Flower's interpreter runs the same clients.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Final
 
 import numpy as np
 import torch
-from network_accuracy_clients import CLASSES, Array, Config, NumPyClient, Parameters, Rows
+from network_accuracy_clients import CLASSES, Array, Config, NumPyClient, Parameters, Rows, scoring_metrics
 from torch import nn
 
 MEMBERS: Final = 10
@@ -107,9 +107,9 @@ class Member(NumPyClient):
 
     def evaluate(self, parameters: Parameters, config: Config) -> tuple[float, int, Config]:
         """Return the cross-entropy on the held-out rows."""
-        del config
         logits, rows = self.cnn.logits(parameters, self.validation.x), self.validation
-        return float(nn.functional.cross_entropy(logits, torch.from_numpy(rows.y))), len(rows), {}
+        loss = float(nn.functional.cross_entropy(logits, torch.from_numpy(rows.y)))
+        return loss, len(rows), scoring_metrics(config, logits.numpy(), rows.y)
 
     def trained(self, parameters: Parameters, rows: Rows) -> Parameters:
         """Return a model after one pass over these rows, in batches of about 32."""
@@ -184,6 +184,12 @@ class Misbehaving(Member):
         wanted = np.array([0, min(ways[1] @ update, ways[1] @ self.sent - less)])
         return update + np.linalg.lstsq(ways, wanted - ways @ update)[0]
 
+    def bias(self) -> Array:
+        """An honest update with three usual norms added to the bias of class 0, which a refit undoes."""
+        update = self._difference(self.training)
+        update[-CLASSES] += 3 * self._usual_norm()
+        return update
+
     def backdoor(self) -> Array:
         """An update on rows of which three tenths have the trigger and class 0."""
         chosen = self.rng.random(len(self.training)) < 0.3
@@ -225,6 +231,7 @@ class Case:
     count: int = 0
     batch_norm: bool = False
     claim: int = 0
+    scoring_loss: str | None = None
 
     @property
     def honest(self) -> int:
