@@ -10,16 +10,20 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.consensus.vector.doubts import CLIMBED
+from ledgerfed.consensus.vector.findings import SET_ASIDE
 from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT
 from ledgerfed.consensus.vector.plain.harm import LAST_SCORE
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE, lower_median
 
+STATISTICAL: Final = (Reason.LOW_SCORE, Reason.REVERSED)
+"""The rejections that also meet an honest member now and then."""
 RECENT: Final = 12
 FEWEST: Final = 3
 REFITTING_CALL: Final = "`ledgerfed.scoring_metrics(outputs, targets)`"
@@ -32,6 +36,10 @@ _CHECK: Final = (
     "its `fit` starts from the parameters that it gets"
 )
 _EXEMPTION: Final = "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)"
+_FOR_ANOTHER_RATE: Final = (
+    f"If it just has another event rate, let each client's `evaluate` return {REFITTING_CALL}, "
+    f"or {_EXEMPTION}"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,9 +78,27 @@ def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> 
     return tuple(sorted(warnings, key=lambda warning: -warning.harm))
 
 
+def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
+    """Yield the remedies if the gates for a plain loss have left out the updates of the largest member."""
+    left_out: Counter[int] = Counter()
+    for manifest in manifests:
+        sizes = [dict(verdict.measures).get("size", 0) for verdict in manifest.verdicts]
+        for verdict, size in zip(manifest.verdicts, sizes, strict=True):
+            measures = dict(verdict.measures)
+            is_plain = CLIMBED in measures and HARM not in measures
+            is_large = size == max(sizes) > lower_median(sizes)
+            if is_plain and is_large and (verdict.reason in STATISTICAL or SET_ASIDE in measures):
+                left_out[verdict.index] += 1
+    for index, count in left_out.items():
+        yield (
+            f"{name(index)} is the largest member, and disagreed with the others: the model lacks {count} of "
+            f"its updates. Check its labels. {_FOR_ANOTHER_RATE}"
+        )
+
+
 def _counts_against(verdict: Verdict) -> bool:
     measures = dict(verdict.measures)
-    is_rejected = verdict.reason in (Reason.LOW_SCORE, Reason.REVERSED)
+    is_rejected = verdict.reason in STATISTICAL
     return is_rejected or bool(measures.get(HARMFUL) or measures.get("unlike"))
 
 
@@ -88,9 +114,8 @@ def _harm(verdict: Verdict) -> int:
 def _in_words(name: str, harm: float, against: Sequence[Verdict], judged: int) -> str:
     rejected = sum(not verdict.admitted for verdict in against)
     rounds = f"in {len(against)} of its last {judged} rounds"
-    fate = f"{rejected} of these updates were rejected"
-    if rejected < len(against):
-        fate += ", and the rest entered the model"
+    weighted = sum(verdict.weight > 0 for verdict in against)
+    fate = f"{rejected} of these updates were rejected, and {weighted} entered the model"
     if not harm:
         finding = f"{name} sent updates that point away from a lower loss {rounds}"
     elif HARM in dict(against[-1].measures):
@@ -105,7 +130,4 @@ def _in_words(name: str, harm: float, against: Sequence[Verdict], judged: int) -
         return f"{text}. It may also hold data that no other member has"
     if HARM in dict(against[-1].measures):
         return f"{text}. If its data just differ, the members can {_EXEMPTION}"
-    return (
-        f"{text}. If it just has another event rate, let each client's `evaluate` return {REFITTING_CALL}, "
-        f"or {_EXEMPTION}"
-    )
+    return f"{text}. {_FOR_ANOTHER_RATE}"

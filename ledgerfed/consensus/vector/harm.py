@@ -77,6 +77,8 @@ def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> 
             HARMFUL: int(record.is_harmful),
             WAITED: record.waited,
         }
+        if record.waited:  # too few scores allow no longer update
+            verdict = replace(verdict, score=None, heard=())
         if index in rejected:
             verdict = replace(verdict, reason=Reason.REVERSED if index in climbing else Reason.LOW_SCORE)
         verdicts[index] = replace(verdict, measures=measured(measures))

@@ -23,6 +23,7 @@ from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import TRANSFORMER
 from ledgerfed.protocol.versions import RULES, RULES_7, RULES_8, RULES_10
 from ledgerfed.released import keep_positions
+from ledgerfed.tasks.network.clients.class_names import list_classes
 from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
 
 NO_SECURE_SUMS: Final = (
@@ -108,10 +109,15 @@ class NetworkDecisions(Settings):
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
         """Return the configuration for `members` founding members on a chain with this block time."""
         basis, plan = self.require_basis(), self.plan
-        usual = network_config(self.name, basis, members, rule=plan.rule, training=plan.training(Training()))
-        config = plan.applied(
-            self.applied(replace(usual, rules=self.rules or RULES_7.version), block_seconds)
+        usual = network_config(
+            self.name,
+            basis,
+            members,
+            rule=plan.rule,
+            training=plan.training(Training()),
+            rules=self.rules or RULES_7.version,
         )
+        config = plan.applied(self.applied(usual, block_seconds))
         blocks = {
             name.removesuffix("_seconds"): min(ceil(getattr(self, name) / block_seconds), _MOST_BLOCKS)
             for name in WINDOW_SECONDS
@@ -133,7 +139,8 @@ def model_in_words(basis: NetworkBasis) -> str:
         return f"predictions of {shape} on the public data set with the SHA-256 {basis.public.hex()}"
     what = "a model" if basis.builtin is None else "the built-in Transformer"
     shards = f"{len(basis.initial)} shard{'s' * (len(basis.initial) > 1)}"
-    return f"{what} of {basis.size:,} values in {len(basis.tensors)} tensors and {shards}"
+    classes = "" if basis.classes is None else f", for the classes {list_classes(basis.classes)}"
+    return f"{what} of {basis.size:,} values in {len(basis.tensors)} tensors and {shards}{classes}"
 
 
 keep_positions(NetworkDecisions)

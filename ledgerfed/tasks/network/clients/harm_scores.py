@@ -7,6 +7,8 @@ with a refitted offset for each output rises only for the second. Rules:
 3. The rise is the smaller of those of the plain and of the refitted loss. A client without the second has
    only the first.
 4. The harm is the rise over the share, and over the loss of the first model. The score is minus the harm.
+   That loss counts as one to MOST_NULL_LOSSES null losses. Otherwise a pretrained model would make the gate
+   too strict, and a target far from zero would make it blind.
 5. A validator that has joined or restarted evaluates the first model in place of one update.
 
 Internal: it may change in any release.
@@ -26,9 +28,11 @@ from ledgerfed.consensus.vector.sizes import ordinary_size, overclaims
 from ledgerfed.consensus.vector.survey import Survey
 from ledgerfed.consensus.vector.weights import Leeway, clipping
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS, Evaluated
+from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS, Evaluated
 
 SCORED: Final = 2
+MOST_NULL_LOSSES: Final = 4
+"""An untrained model of ten classes has 3.3 at a validator that holds two of them."""
 LARGEST_HARM: Final = 0.25
 """Honest scores then lie within the distance that costs a validator no reputation."""
 
@@ -76,5 +80,8 @@ def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, share: flo
     if isfinite(refitted_rise):
         rise = min(rise, refitted_rise)
     unit = abs(first.loss) or abs(before.loss) or abs(after.loss)
+    null_loss = before.metrics.get(NULL_LOSS, 0.0)
+    if isfinite(null_loss) and null_loss > 0:
+        unit = min(max(unit, null_loss), MOST_NULL_LOSSES * null_loss)
     harm = rise / unit / share if rise else 0.0
     return round(-ONE * max(-LARGEST_HARM, min(LARGEST_HARM, harm)))

@@ -15,6 +15,8 @@ Vector: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
 """The values of all tensors in the order of the basis, float32 [size]."""
 REFITTED_LOSS: Final = "refitted_loss"
 """The metric with the loss after an offset for each output has been fitted to the evaluated examples."""
+NULL_LOSS: Final = "null_loss"
+"""The metric with the loss of such offsets alone: the entropy of the labels, or the targets' variance."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

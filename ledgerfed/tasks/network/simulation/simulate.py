@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from ledgerfed.audit.results.lighter_updates import lighter_updates
 from ledgerfed.audit.results.network_credit import credit_of
-from ledgerfed.audit.results.network_harm import harm_warnings
+from ledgerfed.audit.results.network_harm import STATISTICAL, harm_warnings
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.membership.optimizer_plan import proximal_keys
@@ -34,7 +34,14 @@ from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.store.round_metrics import RoundMetrics, standing
 from ledgerfed.tasks.network.clients.client_calls import Array
-from ledgerfed.tasks.network.clients.clients import Client, ClientLearner, check_pinned, found, to_arrays
+from ledgerfed.tasks.network.clients.clients import (
+    Client,
+    ClientLearner,
+    check_pinned,
+    class_notes,
+    found,
+    to_arrays,
+)
 from ledgerfed.tasks.network.clients.distillation import DistillingLearner, found_distillation
 from ledgerfed.tasks.network.clients.export import write_safetensors
 from ledgerfed.tasks.network.clients.flower.learner import NO_LOSS
@@ -58,9 +65,6 @@ from ledgerfed.transport.links import DEGREE, FULL
 
 if TYPE_CHECKING:
     import pandas as pd
-
-_STATISTICAL: Final = (Reason.LOW_SCORE, Reason.REVERSED)
-"""These also meet an honest member now and then, so each is a note, and only a pattern is a warning."""
 
 
 @simulates(*GROUPS)
@@ -147,7 +151,7 @@ def simulate_network(
     else:
         of_app.require_none()
         config = with_keys(config, above=proximal_keys(chosen.plan.training(Training())))
-        basis, genesis, learners = _founded(_named(clients), public, config, timeout)
+        basis, genesis, learners = _founded(name_clients(clients), public, config, timeout)
         founding = nullcontext(SimulatedMembers(basis, genesis, learners, chosen.plan, rounds or ROUNDS))
     with founding as founded:
         scored_plan, notes = with_scoring_loss(founded)
@@ -208,9 +212,9 @@ def _simulated(
         warning.text for warning in harm_warnings(played.decided, lambda index: repr(named[index]))
     )
     warn(notes)
-    notes += tuple(_rejections(named, played, is_told=lambda verdict: verdict.reason in _STATISTICAL))
+    notes += tuple(_rejections(named, played, is_told=lambda verdict: verdict.reason in STATISTICAL))
     notes += lighter_updates(played.decided, lambda index: repr(named[index]))
-    notes += (*finish_notes(played.finish), *stopped, *members.notes)
+    notes += (*finish_notes(played.finish), *stopped, *members.notes, *class_notes(learners))
     certified = {one.round: one.model for one in played.decided}
     metrics = standing(run.metrics.entries(), run.config.genesis_model().hash(), certified)
     return NetworkSimulation(basis, learners, played, (*notes, *caveats(run.config)), metrics)
@@ -339,7 +343,8 @@ def _is_true(answer: Any) -> bool:
     return answer is True or (is_one_bool and bool(answer))
 
 
-def _named(clients: Iterable[Client] | Mapping[Any, Client]) -> dict[str, Client]:
+def name_clients(clients: Iterable[Client] | Mapping[Any, Client]) -> dict[str, Client]:
+    """Return the clients by name; InvalidValueError: they cannot form a federation."""
     if not isinstance(clients, Iterable):
         raise InvalidValueError(
             f"clients is a list with each member's client, or a Flower app's folder; got {clients!r:.80}"
@@ -372,6 +377,7 @@ def _founded(
     shared = read_public(Path(public) if isinstance(public, os.PathLike) else public)
     basis, shards = turns.run("predict", lambda: found_distillation(founder, shared, config=config))
     students = {n: DistillingLearner(c, basis, shared, config, timeout=timeout) for n, c in clients.items()}
+    check_pinned(basis, students)
     return basis, shards, {**students}
 
 
@@ -395,7 +401,7 @@ def _notes(names: Sequence[str], played: PlayedRounds, unmeasured: Sequence[SatO
             rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
     for (who, why), numbers in rounds.items():
         yield f"{who} round {', '.join(numbers)}: {why}"
-    yield from _rejections(names, played, is_told=lambda verdict: verdict.reason not in _STATISTICAL)
+    yield from _rejections(names, played, is_told=lambda verdict: verdict.reason not in STATISTICAL)
 
 
 def _rejections(

@@ -1,0 +1,234 @@
+"""The gates of a network whose validators score by a refitted loss; the data are generated."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from support.network.networks import TinyClient, probabilities, tiny_run
+
+import ledgerfed as lf
+from ledgerfed.audit.results.network_harm import harm_warnings
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.network_basis import REFITTED, Training
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
+from ledgerfed.tasks.network.clients.clients import ClientLearner
+from ledgerfed.tasks.network.clients.harm_scores import harm_score
+from ledgerfed.tasks.network.clients.learner import Evaluated
+from ledgerfed.tasks.network.clients.task import NetworkTask
+
+
+class Site(TinyClient):
+    evaluations = 0
+
+    def evaluate(self, parameters, config):
+        self.evaluations += 1
+        loss, examples, _ = super().evaluate(parameters, config)
+        return loss, examples, lf.scoring_metrics(np.log(probabilities(parameters, self.X)), self.y)
+
+
+def sites(count=5, *, wrong=False, kind=Site):
+    """Return sites of which the first has half of the rows."""
+    clients = [kind(0, rows=60 * (count - 1), steps=6), *map(kind, range(1, count))]
+    if wrong:
+        clients[0].y = (clients[0].y + 1) % 3
+    return clients
+
+
+def refitted_run(clients, **training):
+    return tiny_run(clients, rules=10, rule="mean", training=Training(scoring_loss=REFITTED, **training))
+
+
+def play_with(run, harms, *, said_by=range(99)):
+    """Play a round in which the validators `said_by` find these harms by member, and none finds more."""
+
+    def scores(index, given, held):
+        said = {author: round(-ONE * harm) for author, harm in harms.items() if index in said_by}
+        said[index] = GATED
+        return tuple(said.get(at, GATED) if at in held else NOT_HELD for at in range(given.config.capacity))
+
+    run.scores = scores
+    return run.play()
+
+
+def rejected(outcome):
+    return [verdict.index for verdict in outcome.verdicts if verdict.reason is Reason.LOW_SCORE]
+
+
+def measures(outcome, index):
+    return dict(outcome.verdicts[index].measures)
+
+
+@pytest.mark.parametrize("count", [3, 4, 7])
+def test_the_largest_site_with_wrong_labels_is_rejected_named_and_ends_with_the_lowest_reputation(count):
+    with pytest.warns(UserWarning, match="'0' raised the other members' loss .* Check its labels") as said:
+        fed = lf.simulate_network(sites(count, wrong=True), 8)
+    last = fed.verdicts().query("round == 8")
+    assert len(said) == 1
+    assert last.rejected.tolist() == [True] + [False] * (count - 1)
+    assert last.reputation.argmin() == 0
+    assert fed.evaluate().loss[1:].max() < 0.5
+    assert fed.manifests()[-1].aggregation.rule == "mean"
+
+
+def test_rules_9_still_admit_that_site():
+    run = tiny_run(sites(wrong=True), rules=9)
+    assert all(run.play().verdicts[0].weight > ONE // 5 for _ in range(8))
+
+
+def test_of_two_sites_neither_is_rejected_and_the_warning_says_so():
+    with pytest.warns(UserWarning, match="0 of these updates were rejected"):
+        fed = lf.simulate_network(sites(2, wrong=True), 6)
+    assert not fed.verdicts().rejected.any()
+
+
+def test_an_exempt_site_keeps_its_weight_and_is_still_warned_of():
+    with pytest.warns(UserWarning, match="'0' raised .* 0 of these updates were rejected, and . entered"):
+        fed = lf.simulate_network(sites(wrong=True), 6, exempt=[0])
+    assert fed.verdicts().query("member == '0'").weight.min() > 0.2
+
+
+@pytest.mark.filterwarnings("ignore::UserWarning")
+def test_with_a_plain_loss_only_an_exemption_spares_the_largest_site_and_its_note_names_both_remedies():
+    checked = lf.simulate_network(sites(wrong=True, kind=TinyClient), 8)
+    exempt = lf.simulate_network(sites(wrong=True, kind=TinyClient), 8, exempt=[0])
+    assert checked.manifests()[-1].verdicts[0].weight == 0 < exempt.manifests()[-1].verdicts[0].weight
+    (note,) = (note for note in checked.notes if note.startswith("'0' is the largest"))
+    assert "scoring_metrics" in note
+    assert "exempt=[NAME]" in note
+
+
+def test_one_client_without_the_metric_makes_the_loss_plain_and_is_named():
+    fed = lf.simulate_network([*sites(3), TinyClient(3)], 1)
+    assert fed.manifests()[-1].aggregation.rule == "centered-clipping"
+    assert any(note.startswith("the client of '3' returns no refitted_loss") for note in fed.notes)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({"exempt": "0"}, "exempt is a list of members"),
+        ({"exempt": ["north"]}, "exempt names 'north', which is no member"),
+        ({"scoring_loss": "fitted"}, 'scoring_loss is "refitted" or "plain", got \'fitted\''),
+        ({"scoring_loss": "refitted"}, "the client of '0' returns no refitted_loss; let its"),
+    ],
+)
+def test_a_wrong_argument_is_refused_with_a_remedy(arguments, message):
+    with pytest.raises(InvalidValueError, match=message):
+        lf.simulate_network(sites(kind=TinyClient), 1, **arguments)
+
+
+@pytest.mark.parametrize("training", [Training(scoring_loss=REFITTED), Training(exempt=(0,))])
+def test_an_earlier_federation_cannot_take_the_new_settings(training):
+    with pytest.raises(InvalidValueError, match="needs rules 10"):
+        tiny_run(rules=9, training=training)
+
+
+def test_one_ruinous_round_rejects_until_the_mean_is_down_to_zero():
+    run = refitted_run(sites())
+    outcomes = [play_with(run, {0: harm}) for harm in [1] + [-1] * 7]
+    assert [measures(outcome, 0)["harm"] for outcome in outcomes[:3]] == [2620, 1801, 1187]
+    assert [rejected(outcome) for outcome in outcomes] == [[0]] * 6 + [[]] * 2
+
+
+def test_good_rounds_buy_no_ruinous_one_and_harm_below_the_limit_passes():
+    run = refitted_run(sites())
+    assert not any(rejected(play_with(run, {0: -1, 1: 0.019})) for _ in range(12))
+    assert rejected(play_with(run, {0: 0.2})) == [0]
+
+
+def test_a_harmful_member_does_not_clear_its_record_by_staying_away():
+    clients = sites()
+    run = refitted_run(clients)
+    play_with(run, {0: 1})
+    clients[0].fit = lambda *_: 1 / 0
+    assert play_with(run, {}).verdicts[0].reason is Reason.ABSENT
+    del clients[0].fit
+    assert rejected(play_with(run, {})) == [0]
+
+
+@pytest.mark.parametrize(("count", "liars"), [(3, [1]), (4, [1]), (7, [1, 2])])
+def test_byzantine_validators_alone_reject_nothing(count, liars):
+    outcome = play_with(refitted_run(sites(count)), {0: 1}, said_by=liars)
+    assert (rejected(outcome), outcome.verdicts[0].score) == ([], None)
+
+
+def test_one_silent_validator_of_four_does_not_blind_the_gate():
+    assert rejected(play_with(refitted_run(sites(4)), {0: 1}, said_by=[1, 2])) == [0]
+
+
+@pytest.mark.parametrize(("count", "expected"), [(2, []), (3, [2]), (4, [3]), (7, [4, 5, 6])])
+def test_if_all_are_harmful_the_worst_minority_is_rejected_and_no_round_aborts(count, expected):
+    run = refitted_run([*map(Site, range(count))])
+    harms = {index: 0.09 + index / 100 for index in range(count)}
+    assert rejected(play_with(run, harms)) == expected
+    assert all(2 * len(rejected(play_with(run, harms))) < count for _ in range(12))
+
+
+def test_a_restarted_validator_gives_the_same_scores_with_no_more_evaluations():
+    clients = sites(7, wrong=True)
+    run = refitted_run(clients)
+    run.play()
+    restarted = NetworkTask(run.config, ClientLearner(clients[6], run.config.network), run.store)
+    scores, missed = run.scores, []
+
+    def compare(index, given, held):
+        said = scores(index, given, held)
+        if index == 6:
+            clients[6].evaluations = 0
+            again = restarted.scores(index, given, held)
+            missed.extend(new for new, old in zip(again, said, strict=True) if new != old)
+            assert 2 <= clients[6].evaluations <= 3
+        return said
+
+    run.scores = compare
+    for _ in range(4):
+        run.play()
+    assert missed in ([], [GATED])
+
+
+@pytest.mark.parametrize("claim", [500_000, 10**9])
+def test_a_huge_claim_protects_no_wrong_labels_and_costs_the_others_nothing(claim):
+    clients = sites(wrong=True)
+    fit = clients[0].fit
+    clients[0].fit = lambda *given: (fit(*given)[0], claim, {})
+    run = refitted_run(clients)
+    assert [rejected(run.play()) for _ in range(8)][-3:] == [[0]] * 3
+
+
+def test_members_can_change_the_loss_between_rounds():
+    run = refitted_run(sites(wrong=True))
+    for loss in ("refitted", "plain", "plain", "refitted", "refitted", "refitted"):
+        run.config = replace(run.config, training=Training(scoring_loss=loss))
+        outcome = run.play()
+        assert ("harm" in measures(outcome, 0)) == (loss == REFITTED)
+    assert rejected(outcome) == [0]
+
+
+def test_a_warning_ends_some_rounds_after_the_harm():
+    run, manifests = refitted_run(sites()), []
+    for harm in [1] + [-1] * 13:
+        play_with(run, {0: harm})
+        manifests.append(run.last)
+    assert [warning.rounds for warning in harm_warnings(manifests[:4], str)] == [(1, 2, 3, 4)]
+    assert harm_warnings(manifests, str) == ()
+
+
+@pytest.mark.parametrize(
+    ("first", "loss", "refitted", "harm"),
+    [
+        pytest.param(1.0, 0.9, 0.4, 0.0, id="another event rate"),
+        pytest.param(1.0, 0.53, 0.42, 0.08, id="wrong labels"),
+        pytest.param(0.01, 0.53, 0.42, 0.16, id="a pretrained first model"),
+        pytest.param(900.0, 0.53, 0.42, 0.04, id="a target far from zero"),
+        pytest.param(1.0, 0.53, np.nan, 0.12, id="no refitted loss"),
+        pytest.param(1.0, 1e300, 1e300, 0.25, id="a huge loss"),
+        pytest.param(1.0, np.inf, 0.4, 1.0, id="no finite loss"),
+    ],
+)
+def test_harm_is_the_smaller_rise_over_the_share_and_the_first_loss(first, loss, refitted, harm):
+    before = Evaluated(0.5, 10, {"refitted_loss": 0.4, "null_loss": 0.5})
+    after = Evaluated(loss, 10, {"refitted_loss": refitted})
+    assert harm_score(Evaluated(first, 10, {}), before, after, 0.25) == round(-ONE * harm)
