@@ -2,12 +2,51 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 from ledgerfed.audit.networks import Design
+from ledgerfed.audit.results.network_checks import (
+    WATCHED_ROUNDS,
+    Exemption,
+    exempted_by_owner,
+    exemptions,
+    gaps_in_checks,
+    warnings_of,
+)
+from ledgerfed.audit.results.network_harm import HarmWarning
 from ledgerfed.consensus.finish import Finish, finish_of
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.replay.words import Names
+from ledgerfed_api.risk_figures import certified_rounds
 from ledgerfed_api.view import View
+
+
+@dataclass(frozen=True, slots=True)
+class HarmCheck:
+    """A network's `warnings` of harm, `cautions` on the gaps in that check, and all `exemptions` so far."""
+
+    warnings: tuple[HarmWarning, ...] = ()
+    cautions: tuple[str, ...] = ()
+    exemptions: tuple[Exemption, ...] = ()
+
+
+def harm_check(view: View, name: Names) -> HarmCheck:
+    """Return what the newest certified rounds show of harmful members; nothing for another task."""
+    if view.network is None:
+        return HarmCheck()
+    try:
+        known = [epoch for epoch in view.state.epochs if view.store.blobs.has(epoch.config_hash)]
+        epochs = [(epoch, view.configuration(epoch.config_hash)) for epoch in known]
+        manifests = [*filter(None, map(view.decided, certified_rounds(view, None, WATCHED_ROUNDS)))][::-1]
+    except StoreError:  # its text may have a path of this machine
+        return HarmCheck(
+            cautions=("a document is damaged here, so it is not known whether a member does harm",)
+        )
+    config, granted = epochs[-1][1], exemptions(epochs)
+    gaps = gaps_in_checks(config, manifests, name, exempted_by_owner(granted))
+    return HarmCheck(warnings_of(config, manifests, name), tuple(gaps), granted)
 
 
 def require_network(view: View) -> NetworkBasis:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from urllib.parse import quote
 
+from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.studies.waiting import Wait
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of
@@ -56,6 +57,7 @@ def study_item(study: ListedStudy) -> StudyItem:
         waits=summary.waits,
         wait=None if summary.wait is None else _wait(summary.wait),
         concerns=[Check(name=c.kind, ok=not c.stops, detail=c.what, remedy=c.remedy) for c in study.concerns],
+        warnings=_warnings(study),
         proposer=summary.proposer,
         proposed_at=None if summary.proposed_at is None else _time(summary.proposed_at),
         deadline=None if summary.deadline is None else _time(summary.deadline),
@@ -67,6 +69,17 @@ def study_item(study: ListedStudy) -> StudyItem:
         last_round=summary.last_round,
         links=_links(study),
     )
+
+
+def _warnings(study: ListedStudy) -> list[str]:
+    if study.config is None or study.config.network is None:
+        return []
+    from ledgerfed.tasks.network.harm_notes import warnings_in  # only a network's server loads the task
+
+    try:
+        return [warning.text for warning in warnings_in(study.summary.folder)]
+    except LedgerFedError:  # its text may have a path of this machine
+        return ["its rounds cannot be read here; `ledgerfed status` on the member's machine gives the reason"]
 
 
 def _wait(wait: Wait) -> StudyWait:

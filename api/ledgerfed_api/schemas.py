@@ -500,7 +500,9 @@ class Update(Schema):
     reason: str = Field(examples=["admitted"])
     verdict: Verdict = Field(description=_VERDICT)
     standing: Conduct = Field(description=_STANDING)
-    score: Q16 | None = Field(description="Lower median of the scores heard, Q16; null if updates are hidden")
+    score: Q16 | None = Field(
+        description="Lower median of the scores heard, Q16; null if hidden or not scored"
+    )
     heard: list[int] = Field(description="The validators' scores that counted, Q16", examples=[[998, 1042]])
     weight: Q16 = Field(description="Factor on the node's information, Q16")
     score_value: Score | None = Field(
@@ -510,7 +512,8 @@ class Update(Schema):
     score_scaled: Share | None = Field(description=_SCALED)
     weight_value: float = Field(description="`weight` as a real number")
     measures: dict[str, int] = Field(
-        description="The integers that the gates looked at", examples=[{"distance": 1734}]
+        description="The integers that the gates looked at; a network's `harm` is a running mean, Q16",
+        examples=[{"distance": 1734}],
     )
 
 
@@ -693,6 +696,11 @@ class Network(Layout):
     )
     proximal_mu: str = Field(default="0", description="The weight of FedProx's term, as decimal text")
     pinned: Hash | None = Field(default=None, description="The SHA-256 of frozen weights that do not travel")
+    scoring_loss: str = Field(default="plain", description="What validators score by: refitted or plain")
+    exempt: list[int] = Field(default=[], description="The registry indices of the members exempted by name")
+    classes: list[str] | None = Field(
+        default=None, description="The classes' names in their order, if stated"
+    )
     covered: str = Field(description="What an audit checks")
     not_covered: list[str] = Field(description="What no audit can check")
 
@@ -705,9 +713,32 @@ class NetworkFinish(Schema):
     reason: str
 
 
+class HarmWarning(Schema):
+    """A member whose recent updates have raised the other members' loss."""
+
+    node: int
+    member: Name
+    harm: float = Field(description="The median harm as a share of the loss; 0 if only a direction was wrong")
+    rounds: list[int] = Field(description="The recent rounds that count against the member")
+    text: str = Field(description="The warning for people, with what to check; its wording may change")
+
+
+class Exemption(Schema):
+    """A member whose updates can count even if its labels are wrong."""
+
+    node: int
+    member: Name
+    first_epoch: int
+    last_epoch: int | None = Field(description="Null while the exemption holds")
+    by_owner: bool = Field(description="The owner granted it without a vote")
+
+
 class NetworkAnswer(Schema):
     network: Network
     finish: NetworkFinish | None = Field(default=None, description="Null while rounds follow each other")
+    warnings: list[HarmWarning] = Field(default=[], description="The greatest harm first; from rules 10 on")
+    cautions: list[str] = Field(default=[], description="Sentences on the gaps in the check of harm")
+    exemptions: list[Exemption] = Field(default=[], description="Those of all epochs so far")
     meta: Meta
 
 

@@ -11,6 +11,7 @@ from dataclasses import replace
 from fastapi import Request
 
 from ledgerfed.audit.results.figures import ROUNDS
+from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS
 from ledgerfed.audit.results.value import Results
 from ledgerfed.audit.scheme_results import model_results
 from ledgerfed.audit.study import Study
@@ -48,7 +49,8 @@ def results_of(view: View, request: Request) -> tuple[RoundRecord, Results, Stud
         results = study.results(name)
     else:
         found, study = view.round("latest"), None
-        manifests = [*filter(None, map(view.decided, certified_rounds(view, None, ROUNDS)))][::-1]
+        newest = certified_rounds(view, None, ROUNDS if view.network is None else WATCHED_ROUNDS)
+        manifests = [*filter(None, map(view.decided, newest))][::-1]
         risk = figures_of(view, fitting_round(view, found)) if view.risk and found.number else None
         results = model_results(config, manifests, name, risk)
     mark_shown(request.scope, Content.RESULTS if study is None or study.is_released else Content.EXACT)

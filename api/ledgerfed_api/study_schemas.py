@@ -78,6 +78,7 @@ class StudyItem(Schema):
     waits: str | None = Field(description="The command that this site should run, if any")
     wait: StudyWait | None = Field(description="Null unless it waits for a member")
     concerns: list[Check] = Field(description="What holds its rounds up at this site, or waits for somebody")
+    warnings: list[str] = Field(default=[], description="Of a network's members whose updates do harm")
     proposer: str | None
     proposed_at: Time | None
     deadline: Time | None = Field(

@@ -26,6 +26,7 @@ from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import CONSORTIUM
 
 _MOST_RANGES: Final = 4
+_MOST_GAPS: Final = 2
 
 
 def headline(report: AuditReport) -> str:
@@ -55,6 +56,22 @@ def findings(report: AuditReport, name: Names) -> list[str]:
         *_of_result(report, name),
         *_course(report, name),
     ]
+
+
+def harm_findings(report: AuditReport, name: Names) -> list[tuple[str, str]]:
+    """Return what precedes the findings of a network, each behind its label: the worst harm, and gaps."""
+    labelled = []
+    if warnings := report.harm_warnings(name):
+        worst, *others = warnings
+        text = worst.text
+        if others:
+            text += f". Section 2 also warns of {some_of([name(other.index) for other in others])}"
+        labelled.append(("Warning", text))
+    gaps = report.gaps_in_checks(name)
+    labelled += [("Caution", gap) for gap in gaps[:_MOST_GAPS]]
+    if further := gaps[_MOST_GAPS:]:
+        labelled.append(("Caution", f"section 2 has {counted(len(further), 'further gap')} in the checks"))
+    return labelled
 
 
 def main_limits(report: AuditReport) -> str:

@@ -16,6 +16,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.replay.epochs import Epoch
+from ledgerfed.protocol.versions import rules_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,8 +64,10 @@ def member_figures(
 
 def _imposed(epochs: Sequence[tuple[Epoch, FederationConfig]]) -> Iterator[tuple[int, int]]:
     """Yield the member and the epoch of each change of a size that no quorum has signed."""
-    for (_, before), (epoch, after) in pairwise(epochs):
+    for (earlier, before), (epoch, after) in pairwise(epochs):
         for index, address in enumerate(epoch.members):
+            if index >= len(earlier.members) and rules_of(after).approves_sizes:
+                continue  # a newcomer's size is part of its admission
             is_changed = _training(before).size_of(index) != _training(after).size_of(index)
             if is_changed and address != VACANT and not epoch.signers:
                 yield index, epoch.number

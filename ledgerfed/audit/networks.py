@@ -7,9 +7,11 @@ from dataclasses import asdict, dataclass
 from typing import Any, Final
 
 from ledgerfed.audit.network_members import NetworkMemberFigures
+from ledgerfed.audit.results.network_checks import Exemption, scoring_loss_in_words
 from ledgerfed.audit.round_checks import RoundDocuments
 from ledgerfed.consensus import needed_shards
 from ledgerfed.consensus.history import held_openings
+from ledgerfed.limits import some_of
 from ledgerfed.membership.size_notes import MemberSize, sizes_listed
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
@@ -75,6 +77,8 @@ class Design:
             changes = [now for now, before in zip(words, [None, *words], strict=False) if now != before]
             if any(changes):
                 found.append((name, "; later: ".join(changes)))
+        if basis.classes is not None:
+            found.append(("classes, in their order", some_of(basis.classes)))
         if basis.public is not None:
             found.append(("SHA-256 of the public data set", basis.public.hex()))
         return found
@@ -99,6 +103,9 @@ class Design:
             "builtin": basis.builtin,
             "rule": str(config.aggregation.rule),
             **self.training.document(),
+            "scoring_loss": self.training.scoring_loss,
+            "exempt": [*self.training.exempt],
+            "classes": plain(basis.classes),
             "stale_rounds": config.gates.stale_rounds,
             "stale_discount": config.gates.stale_discount,
             "covered": COVERED,
@@ -123,13 +130,14 @@ class AdmittedUpdate:
 
 @dataclass(frozen=True, slots=True)
 class NetworkFigures:
-    """A network federation's `design`, its last `model`, all admitted `updates`, oldest first, and
-    the figures of its `members`."""
+    """A network federation's `design`, its last `model`, all admitted `updates`, oldest first,
+    the figures of its `members`, and their `exemptions` in any epoch."""
 
     design: Design
     model: GlobalModel
     updates: tuple[AdmittedUpdate, ...]
     members: tuple[NetworkMemberFigures, ...] = ()
+    exemptions: tuple[Exemption, ...] = ()
 
     @property
     def sent_bytes(self) -> int:
@@ -165,6 +173,7 @@ class NetworkFigures:
             "float32_bytes": self.float32_bytes,
             "updates": [*map(asdict, self.updates)],
             "members": [*map(asdict, self.members)],
+            "exemptions": [*map(asdict, self.exemptions)],
         }
 
     def lines(self) -> Iterator[str]:
@@ -264,6 +273,7 @@ def _counted(number: int, thing: str) -> str:
 
 _SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
     "aggregation rule": lambda config: str(config.aggregation.rule),
+    "validators score by": scoring_loss_in_words,
     "server optimiser": _optimizer,
     "FedProx": _proximal_term,
     "agreed compression": _compression,

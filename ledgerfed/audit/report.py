@@ -16,6 +16,13 @@ from ledgerfed.audit.personal_data import PersonalData, personal_data
 from ledgerfed.audit.results.defence_notes import by_index, notes_on
 from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
 from ledgerfed.audit.results.lighter_updates import ON_NODES, lighter_updates
+from ledgerfed.audit.results.network_checks import (
+    exempted_by_owner,
+    gaps_in_checks,
+    warning_document,
+    warnings_of,
+)
+from ledgerfed.audit.results.network_harm import HarmWarning
 from ledgerfed.audit.risk_scores import RoundScores
 from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.study import Study
@@ -30,7 +37,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Drift, Manifest
 from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.replay.words import namer
+from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.protocol.task import CONSORTIUM
 
 BY_HASHES = (
@@ -316,6 +323,31 @@ class AuditReport:
             found.append(f"scores in {in_rounds(signed)} are only signed")
         return "; ".join(found)
 
+    def harm_warnings(self, name: Names = by_index) -> tuple[HarmWarning, ...]:
+        """Return the warnings of a network's members whose updates did harm; none if a step failed."""
+        return warnings_of(self.config, self.manifests, name) if self.config and self.passed else ()
+
+    def gaps_in_checks(self, name: Names = by_index) -> list[str]:
+        """Return sentences on whom a network's gates spare or have spared, and on a plain loss."""
+        if self.config is None or self.network is None or not self.passed:
+            return []
+        granted = self.network.exemptions
+        ended = [exemption.in_words(name) for exemption in granted if exemption.last_epoch is not None]
+        return [*gaps_in_checks(self.config, self.manifests, name, exempted_by_owner(granted)), *ended]
+
+    def harm_lines(self, name: Names = by_index) -> list[str]:
+        """Return the warnings of harm, and then the gaps in its check, as labelled sentences."""
+        warnings = [f"Warning: {warning.text}." for warning in self.harm_warnings(name)]
+        return warnings + [f"Caution: {gap}." for gap in self.gaps_in_checks(name)]
+
+    @property
+    def on_harm(self) -> str:
+        """What the verdict must add about a network's harmful members; empty if there is no warning."""
+        count = len(self.harm_warnings())
+        if not count:
+            return ""
+        return f"{count} {'warning' if count == 1 else 'warnings'} of harmful updates"
+
     @property
     def on_task(self) -> str:
         """What the verdict must add about a plug-in task; empty for a built-in one."""
@@ -360,7 +392,7 @@ class AuditReport:
             return f"REJECTED at step {failed.number} ({failed.title}): {failed.found}"
         certified = sum(r.phase == "certified" for r in self.rounds)
         rounds = f"VERIFIED: {len(self.rounds)} rounds, {certified} certified"
-        parts = (rounds, self.on_scores, self.on_task, origin)
+        parts = (rounds, self.on_harm, self.on_scores, self.on_task, origin)
         return "; ".join(filter(None, parts))
 
     @property
@@ -379,8 +411,8 @@ class AuditReport:
         if not self.passed:
             raise VerificationError(self.verdict)
 
-    def document(self) -> dict[str, Any]:
-        """Return the report as one JSON object."""
+    def document(self, name: Names = by_index) -> dict[str, Any]:
+        """Return the report as one JSON object; its warnings and cautions call members by `name`."""
         federation = self.federation
         task = None if self.config is None else self.config.task
         figures = {"task": task, "risk": self.risk, "privacy": self.privacy, "network": self.network}
@@ -406,6 +438,10 @@ class AuditReport:
             "notes": list(self.notes),
             "claims": plain(self.claims),
             "lighter_updates": [*lighter_updates(self.manifests, by_index, ON_NODES)],
+            "warnings": [
+                warning_document(warning, name(warning.index)) for warning in self.harm_warnings(name)
+            ],
+            "cautions": self.gaps_in_checks(name),
             "scores": plain(self.scores),
             "personal_data": plain(self.personal_data),
             **{key: found.document() for key, found in figures.items() if found is not None},
@@ -413,8 +449,8 @@ class AuditReport:
             **({} if self.charter is None else {"charter": self.charter.document()}),
         }
 
-    def lines(self) -> Iterator[str]:
-        """Yield the report as plain text, line by line."""
+    def lines(self, name: Names = by_index) -> Iterator[str]:
+        """Yield the report as plain text, line by line; its warnings and cautions call members by `name`."""
         width = max(len(step.title) for step in self.steps)
         for step in self.steps:
             yield f"{step.number:>2}  {step.status.value:<7}  {step.title:<{width}}  {step.found}"
@@ -450,6 +486,7 @@ class AuditReport:
         if (personal := self.personal_data) is not None:
             yield personal.words
         yield from (f"note: {note}" for note in self.notes)
+        yield from self.harm_lines(name)
         yield self.verdict
 
 

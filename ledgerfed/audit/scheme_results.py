@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.audit.results.defence_notes import notes_on
 from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
+from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS, gaps_in_checks, setting_lines, warnings_of
 from ledgerfed.audit.results.network_credit import cautions
 from ledgerfed.audit.results.odds_ratios import OddsRatio
 from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Table
@@ -45,7 +46,10 @@ def model_results(
     said = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
     tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
     details = {"state": "running", "sums": 0, "model": model, "members": []}
-    return Results(tables=tables, notes=(said, *cautions(manifests, name)), details=details)
+    watched = manifests[-WATCHED_ROUNDS:]
+    warnings = [f"Warning: {warning.text}." for warning in warnings_of(config, watched, name)]
+    gaps = [f"Caution: {gap}." for gap in gaps_in_checks(config, watched, name)]
+    return Results(tables=tables, notes=(said, *warnings, *gaps, *cautions(manifests, name)), details=details)
 
 
 def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterable[str]) -> Table:
@@ -80,7 +84,11 @@ def _of_network(config: FederationConfig) -> Iterator[Table]:
             (one.name, " × ".join(map(str, one.shape)), prod(one.shape)) for one in config.network.tensors
         ]
         yield Table(
-            name="tensors", title="The model's tensors", header=("name", "shape", "values"), rows=rows
+            name="tensors",
+            title="The model's tensors",
+            header=("name", "shape", "values"),
+            rows=rows,
+            notes=setting_lines(config),
         )
 
 

@@ -38,6 +38,7 @@ def summary_lines(report: AuditReport, name: Names) -> Iterator[str]:
 
 
 def _findings(report: AuditReport, name: Names) -> Iterator[str]:
+    yield from report.harm_lines(name)
     if report.study is not None:
         yield report.study.state_in_words(name)
     for dispute in report.disputes:

@@ -22,6 +22,7 @@ from functools import partial
 from typing import Any, Final, Literal
 
 from ledgerfed.audit.conduct import Conduct, conduct_of
+from ledgerfed.audit.results.network_checks import harm_in_words
 from ledgerfed.audit.results.network_credit import was_excused, why_unearned
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
@@ -197,6 +198,8 @@ def _words(config: FederationConfig, verdict: Verdict, *, has_left: bool) -> str
         return "has left the federation"
     if verdict.reason is Reason.WITHHELD:
         return "committed to an update that never arrived, as after a crash"
+    if of_harm := harm_in_words(verdict):
+        return of_harm
     if not verdict.admitted:
         return verdict.reason.words
     if config.has_sums:

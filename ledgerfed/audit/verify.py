@@ -31,6 +31,7 @@ from ledgerfed.audit.report import (
 )
 from ledgerfed.audit.results.defences import Defences
 from ledgerfed.audit.results.figures import ROUNDS, RiskFigures, risk_round
+from ledgerfed.audit.results.network_checks import exemptions
 from ledgerfed.audit.steps import Case
 from ledgerfed.audit.study import Study
 from ledgerfed.audit.sums import SumFigures, sum_summary
@@ -262,11 +263,14 @@ def _network_figures(case: Case) -> NetworkFigures | None:
     for config, _, found in case.certified():
         model = found.model
         updates += admitted_updates(config, found, case.history.blobs, size_of)
-    hashes = (epoch.config_hash for epoch in case.replay.state.epochs)
-    configs = tuple(case.configs[digest] for digest in hashes if digest in case.configs)
+    epochs = case.replay.state.epochs
+    known = [
+        (epoch, case.configs[epoch.config_hash]) for epoch in epochs if epoch.config_hash in case.configs
+    ]
+    configs = tuple(config for _, config in known)
     manifests = [found.manifest for _, _, found in case.certified()]
-    members = member_figures(case.replay.state.epochs, case.configs, manifests)
-    return NetworkFigures(Design(configs), model, tuple(updates), tuple(members))
+    members = member_figures(epochs, case.configs, manifests)
+    return NetworkFigures(Design(configs), model, tuple(updates), tuple(members), exemptions(known))
 
 
 def _member_summaries(case: Case) -> tuple[MemberSummary, ...]:

@@ -184,13 +184,13 @@ def audit_verify(
 
         found = replace(found, stamp=check_stamp(bundle, authority))
     people = [name.strip() for name in (names or "").split(",") if name.strip()]
-    *lines, verdict = found.lines() if details else summary_lines(found, namer(people))
+    *lines, verdict = found.lines(namer(people)) if details else summary_lines(found, namer(people))
     if report is not None:
         is_of_last_model = of_round is not None and report.name.endswith(_PROVENANCE)
         reported = verify(weights_of=None) if is_of_last_model else found
         by = "whoever verified the bundle", _check(found, bundle.name)
         _write_report(reported, history, report, people, by, updates=updates)
-    document = found.document()
+    document = found.document(namer(people))
     if weights is not None and found.passed:
         written_round = _write_weights(found, weights, of_round)
         document["weights"] = {"file": str(weights), "round": written_round}
@@ -440,6 +440,7 @@ def audit_report(
     """
     from ledgerfed.audit.findings import headline
     from ledgerfed.node.runtime.storage.audit_export import read_held
+    from ledgerfed.protocol.replay.words import namer
     from ledgerfed.store.names import read_names
 
     bundle = Path(f"{output}.zip")
@@ -465,12 +466,13 @@ def audit_report(
         public_key.write_bytes(key.public_pem)
     check = f"ledgerfed audit verify {bundle} {_trusted_flags(genesis, history)}"
     document = {"report": str(output), "bundle": str(bundle), "check": check, "trusted": report.trusted}
-    found = report.document()
-    document |= {key: found[key] for key in ("claims", "personal_data", "checkpoint")}
+    found = report.document(namer(names))
+    document |= {key: found[key] for key in ("claims", "personal_data", "checkpoint", "warnings", "cautions")}
     document |= {} if lacking is None else {"lacking": lacking}
     lines = [
         headline(report),
         report.own_verdict,
+        *report.harm_lines(namer(names)),
         *_cut_words(lacking),
         f"wrote {output}, and {bundle} for whoever checks it",
         *([f"{stamp} says since when it exists; --authority checks that"] if stamp else []),

@@ -27,7 +27,7 @@ PLAIN: Final = frozenset(
         *("round", "forecast", "note", "no forecast", "no news", "old rows", "left out", "drift"),
         *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed", "terms"),
         *("anchor", "no anchor", "rewritten", "newton step", "converged", "loss", "late", "gossip", "refit"),
-        *("test", "sizes"),
+        *("test", "sizes", "warning"),
         "finished",
     }
 )
@@ -110,7 +110,7 @@ def step_reporter(
     if tell.as_json:
         return partial(tell_step, tell)
     colours = dict.fromkeys(("forecast", "converged", "finished"), "green")
-    colours |= dict.fromkeys(("trouble", "chain away"), "red")
+    colours |= dict.fromkeys(("trouble", "chain away", "warning"), "red")
 
     def show(progress: Progress) -> None:
         if progress.step not in PLAIN:

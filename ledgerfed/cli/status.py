@@ -65,17 +65,19 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
         ]
     if found.studies or task == CONSORTIUM:
         document["studies"] = [one.document() for one in found.studies]
+    document["warnings"], warnings = _warnings(directory, found)
     of_fit: list[str] = []
     if found.file.config.has_descent:
         document["fit"], of_fit = _fit(directory, found)
     if found.file.config.network is not None:
-        document["cautions"] = cautions = _cautions(directory, found)
-        of_fit = [f"Caution: {line}." for line in cautions]
+        of_network, of_fit = _network(directory, found)
+        document |= of_network
     if task == CONSORTIUM:
         lines = _of_consortium(found)
     else:
         lines = _lines(found, of_fit, of_one_study=is_study(directory))
-    emit(document, as_json=as_json, lines=lines)
+    title, *rest = lines
+    emit(document, as_json=as_json, lines=[title, *warnings, *rest])
 
 
 def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[str]]:
@@ -95,16 +97,61 @@ def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[st
     return asdict(progress), [state, *findings]
 
 
-def _cautions(directory: Path, found: Status) -> list[str]:
-    """Return what a network's certified rounds show of its giants, and of gate V7."""
+def _warnings(directory: Path, found: Status) -> tuple[list[dict[str, Any]], list[str]]:
+    """Return the warnings of harm in the directory's network and in its studies, as JSON and as lines."""
+    from ledgerfed.node.runtime.storage.directory import require_founded
+    from ledgerfed.protocol.replay.words import namer
+
+    own = found.file.config.name
+    folders = {study.name: study.folder for study in found.studies if study.may_warn_of_harm}
+    if not found.studies and found.file.config.network is not None:
+        folders[own] = directory
+    if not folders:
+        return [], []
+    from ledgerfed.audit.results.network_checks import warning_document
+    from ledgerfed.tasks.network.harm_notes import warnings_in
+
+    documents, lines = [], []
+    for study, folder in folders.items():
+        label = "Warning" if study == own else f"Warning in the study {study}"
+        try:
+            name = namer(require_founded(folder).names)
+            for warning in warnings_in(folder):
+                documents.append({"study": study, **warning_document(warning, name(warning.index))})
+                lines.append(f"{label}: {warning.text}.")
+        except LedgerFedError as error:
+            lines.append(f"{label}: it is not known whether a member does harm: {error}.")
+    return documents, lines
+
+
+def _network(directory: Path, found: Status) -> tuple[dict[str, Any], list[str]]:
+    """Return how a network's members are checked, and the cautions from its rounds, as JSON and as lines."""
+    from ledgerfed.audit.networks import Design
+    from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS, gaps_in_checks, scoring_loss_in_words
     from ledgerfed.audit.results.network_credit import cautions
     from ledgerfed.protocol.replay.words import namer
     from ledgerfed.tasks.network.member import open_network
 
+    config, name = found.file.config, namer(found.file.names)
+    by_owner = () if found.node is None else found.node.exempted_by_owner
     try:
-        return [*cautions(open_network(directory).manifests(), namer(found.file.names))]
+        manifests = open_network(directory).manifests()
+        said = [*cautions(manifests, name)]
     except LedgerFedError as error:
-        return [f"the certified rounds cannot be read: {error}"]
+        manifests, said = (), [f"the certified rounds cannot be read: {error}"]
+    said += gaps_in_checks(config, manifests[-WATCHED_ROUNDS:], name, by_owner)
+    design = Design((config,))
+    document = {
+        "cautions": said,
+        "scoring_loss": design.training.scoring_loss,
+        "exempt": [
+            {"member": name(index), "by_owner": index in by_owner} for index in design.training.exempt
+        ],
+        "classes": design.basis.classes,
+    }
+    loss = scoring_loss_in_words(config)
+    lines = [f"Validators score by {loss}."] if loss else []
+    return document, lines + [f"Caution: {line}." for line in said]
 
 
 def _of_consortium(found: Status) -> Iterator[str]:

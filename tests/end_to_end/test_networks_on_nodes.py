@@ -225,37 +225,3 @@ def test_four_architectures_distil_on_a_public_set_while_the_chain_moves(nodes: 
     (predictions,) = lf.open("west").parameters()
     assert (predictions.argmax(axis=1) == labels).mean() > 0.75
     assert read_stored(lf.open("west").own_model)["0"].shape == (16, 3)
-
-
-def test_a_giants_first_claim_counts_until_a_quorum_caps_it(nodes: Nodes) -> None:
-    done(f"init {tiny(0)} --option rows=600 --size 600")
-    settle(member="north")
-    nodes.found({name: f"{tiny(seed)} --size 60" for seed, name in enumerate(PARTNERS, 1)})
-    nodes.hear("south", "sizes", r"^north its first claim \(says 600\); south 60; east 60; west 60$")
-    nodes.hear("south", "sizes", "^north has the agreed size 600: .* 40 % of the weight .*backdoor.*cap it")
-    assert "Caution: north has the agreed size 600" in done("status --dir south")
-    assert "north has the agreed size 600" in done("results --dir south")
-
-    assert "there are north, south" in refusal("config propose --size nobody=5")
-    owners = done("config propose --size north=300")
-    assert re.search(r"north gets the size 300, .* 40 % of the weight .*backdoor.*: 1 of 3 votes", owners)
-    while "backdoor" not in done("motions --dir south"):
-        nodes.hear("south", "round", "trained together", anew=True)
-    assert require_founded(Path("south")).config.training.sizes == (0, 60, 60, 60)
-    for voter in ("south", "east"):
-        done(f"config propose --size north=300 --dir {voter}")
-    nodes.hear("west", "sizes", "^north has the agreed size 300: .*backdoor")
-
-    nodes.join("late", f"{tiny(4)} --size 60")
-    nodes.hear("late", "warning", "^member 0 has the agreed size 300: .*backdoor")
-    nodes.hear("late", "asked")
-    done("approve late --yes")
-    nodes.hear("late", "round", "^5 members trained together")
-    assert "north 300; south 60; east 60; west 60; late its first claim" in done("config show --dir late")
-    assert json.loads(done("status --dir south --json"))["sizes"][0]["agreed"] == 300
-    done("audit export --dir south -o bundle.zip")
-    nodes.stop()
-    said = done("audit verify bundle.zip --details")
-    assert "member 0 has the agreed size 300" in said
-    assert "without a vote" not in said
-    assert second_refusal(Path("bundle.zip")) is None

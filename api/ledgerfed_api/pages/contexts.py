@@ -13,8 +13,10 @@ from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED
 from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.results.figures import RiskRound
+from ledgerfed.audit.results.network_checks import harm_in_words
 from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
 from ledgerfed.audit.updates import ON_HIDDEN, RowVerdict
+from ledgerfed.consensus.vector.gates import has_refitted_scores
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.node.runtime.health.standing import STOPPED_SECONDS
@@ -41,7 +43,7 @@ from ledgerfed.store.reading import (
 from ledgerfed.store.records import RoundRecord, TrailRecord
 from ledgerfed.transport.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed_api.event_names import EventPlace, event_name
-from ledgerfed_api.networks import design_of, has_weights, training_finish
+from ledgerfed_api.networks import design_of, harm_check, has_weights, training_finish
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.history import MOST, history, reputation_chart, weight_chart
 from ledgerfed_api.pages.learning_curves import LearningCurves, learning_curves
@@ -130,6 +132,7 @@ class Page:
         note, study = self._note()[1], study_as_known(view)
         return {
             "finish": training_finish(view),
+            "harm": harm_check(view, self.name),
             "study": study,
             "awaited": study and awaited(view, study),
             "health": health,
@@ -195,6 +198,7 @@ class Page:
             "sealed": [] if evidence is None else [(self.name(node), node) for node in _sealed(evidence)],
             "chain": view.record.federation.chain_id,
             "scores": [] if evidence is None else self._scores(evidence),
+            "scores_harm": done is not None and self._scores_harm(done.config_hash),
             "signers": [] if done is None else [self.name(node) for node in done.signers],
             "model": None if found.model is None else to_hex(found.model),
             "transcript": to_hex(found.transcript),
@@ -218,6 +222,7 @@ class Page:
         return {
             "number": found.number,
             "sections": network_sections(design),
+            "harm": harm_check(view, self.name),
             "covered": COVERED,
             "not_covered": design.not_covered,
             "shards": [] if model is None else [*map(to_hex, model.shards)],
@@ -241,6 +246,10 @@ class Page:
         rounds = certified_rounds(self.view, before, ROUNDS + 1)
         more = rounds[ROUNDS - 1].number if len(rounds) > ROUNDS else None
         return {"sections": sum_sections(sum_figures(self.view, rounds[:ROUNDS]), self.name), "more": more}
+
+    def _scores_harm(self, config_hash: bytes) -> bool:
+        is_known = self.view.network is not None and self.view.store.blobs.has(config_hash)
+        return is_known and has_refitted_scores(self.view.configuration(config_hash))
 
     def _fitted(self, found: RoundRecord) -> RiskRound | None:
         return None if self.view.risk is None else round_as_known(self.view, found)
@@ -278,6 +287,7 @@ class Page:
             "address": to_hex([key for key in keys if key != VACANT][-1]),
             "updates": [row for found in certified[::-1][:ROUNDS] for row in updates_of(view, found, own)],
             "said": self._said(number),
+            "harm": harm_check(view, self.name),
             "reputation": newest,
             "size": view.newest_config().size_of(number) if view.has_plan else None,
             "chart": reputation_chart(view, self.name, [number], [found.number for found in certified]),
@@ -419,7 +429,7 @@ class Page:
             "idle": is_idle(found),
             "lost": [(self.name(verdict.index), verdict_words(verdict.reason)) for verdict in lost],
             "trained": sum(verdict.admitted for verdict in verdicts),
-            "refused": [(self.name(verdict.index), verdict.reason.words) for verdict in refused],
+            "refused": [(self.name(v.index), harm_in_words(v) or v.reason.words) for v in refused],
             "when": self._when(found.ended_block),
             "ago": ago(self._now() - block.timestamp) if block else "",
         }

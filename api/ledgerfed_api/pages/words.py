@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.audit.conduct import conduct_of
+from ledgerfed.audit.results.network_checks import harm_in_words
 from ledgerfed.audit.results.network_credit import why_unearned
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.transcript import Phase
@@ -78,7 +79,7 @@ def shown_verdict(verdict: Verdict) -> tuple[str, str]:
     """Return the class of a verdict and its sentence."""
     if why := why_unearned(verdict):
         return "unearned", f"took part, and earned no reputation: its update had {why}"
-    return verdict_kind(verdict.reason), verdict_words(verdict.reason)
+    return verdict_kind(verdict.reason), harm_in_words(verdict) or verdict_words(verdict.reason)
 
 
 def verdict_kind(reason: Reason) -> str:

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Final
 
 from fastapi import APIRouter
 from fastapi.responses import Response, StreamingResponse
 
+from ledgerfed.audit.results.network_checks import warning_document
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import decode_model
-from ledgerfed_api.networks import design_of, has_weights, require_network, training_finish
+from ledgerfed.protocol.replay.words import namer
+from ledgerfed_api.networks import design_of, harm_check, has_weights, require_network, training_finish
 from ledgerfed_api.replies import reply_live
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
-from ledgerfed_api.schemas import Network, NetworkAnswer, NetworkFinish
+from ledgerfed_api.schemas import Exemption, HarmWarning, Network, NetworkAnswer, NetworkFinish
 
 router = APIRouter(prefix="/v1/federations/{federation}", tags=["networks"])
 _BYTES: Final = "application/octet-stream"
@@ -21,7 +24,7 @@ _BYTES: Final = "application/octet-stream"
 
 @router.get("/network", response_model=NetworkAnswer, summary="What is trained, and how")
 def get_network(desk: DeskOf, federation: FederationId) -> Response:
-    """Tensors, rule, compression and gossip in force, what an audit covers, and whether it is finished."""
+    """Tensors and settings in force, warnings of harm, what an audit covers, and whether it is finished."""
     with desk.look(federation) as view:
         design = design_of(view, len(view.state.epochs) - 1)
         pinned = design.basis.pinned and to_hex(design.basis.pinned)
@@ -29,7 +32,17 @@ def get_network(desk: DeskOf, federation: FederationId) -> Response:
         finish = None
         if (ended := training_finish(view)) is not None:
             finish = NetworkFinish(round=ended.round, best_round=ended.best_round, reason=ended.words)
-        return reply_live(NetworkAnswer(network=network, finish=finish, meta=view.meta()))
+        check = harm_check(view, namer(view.names))
+        warnings = [warning_document(warning, view.name(warning.index)) for warning in check.warnings]
+        answer = NetworkAnswer(
+            network=network,
+            finish=finish,
+            warnings=[HarmWarning(**warning) for warning in warnings],
+            cautions=[*check.cautions],
+            exemptions=[Exemption(**view.named(asdict(exemption))) for exemption in check.exemptions],
+            meta=view.meta(),
+        )
+        return reply_live(answer)
 
 
 @router.get(

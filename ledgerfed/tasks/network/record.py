@@ -9,6 +9,7 @@ from ledgerfed.node.runtime.progress import round_in_words
 from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.tasks.network.files import note_certified
+from ledgerfed.tasks.network.harm_notes import HarmNotes
 from ledgerfed.tasks.network.member import certified_in
 from ledgerfed.tasks.network.size_notes import SizeNotes
 
@@ -26,6 +27,7 @@ class NetworkRecord:
         self._home, self._seat, self._results = home, seat, results
         self._manifests = certified_in(home)
         self._sizes = SizeNotes(home, seat, size)
+        self._harm = HarmNotes(home, seat)
 
     def after_round(self, manifest: Manifest) -> None:
         """Make a certified round the last one; after a fork, later ones are forgotten."""
@@ -38,6 +40,7 @@ class NetworkRecord:
             for line in round_in_words(manifest, self._seat.names()):
                 self._seat.on_progress(Progress(manifest.round, 0, "round", line))
         self._sizes.after_round(manifest)
+        self._harm.after_round(manifest)
 
     def look(self, agent: NodeAgent) -> None:
         """Do what is due between rounds."""

@@ -176,6 +176,7 @@ class NodeSight:
     would add nothing. `failure` says why a study does not run here; from one it `is_out` after its removal.
     `objection` says why the terms in force, or the site's limits, keep the member from sending. The node
     saw the newest certified round first at the Unix time `certified_at`; 0 if it has not noted that.
+    The members of a network that are `exempted_by_owner` got their exemption without a vote.
     """
 
     age: int
@@ -192,6 +193,7 @@ class NodeSight:
     is_out: bool = False
     objection: str = ""
     certified_at: int = 0
+    exempted_by_owner: tuple[int, ...] = ()
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -213,6 +215,7 @@ def read_sight(home: Path) -> NodeSight | None:
             is_out=bool(note.get("is_out")),
             objection=str(note.get("objection", "")),
             certified_at=int(note.get("certified_at", 0)),
+            exempted_by_owner=tuple(map(int, note.get("exempted_by_owner", ()))),
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

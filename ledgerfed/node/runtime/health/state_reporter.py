@@ -67,6 +67,7 @@ class StateReporter:
         self._certified_at = 0 if before is None else before.certified_at
         self._is_finished = before is not None and before.is_finished
         self._judged: object = None
+        self._exempted_by_owner = [] if before is None else [*before.exempted_by_owner]
         self.failure, self.is_out = "", before is not None and before.is_out
         self._written: object = None
         self._has_ended = False
@@ -118,6 +119,7 @@ class StateReporter:
             if self._certified != len(agent.view.certified):
                 self._certified, self._certified_at = len(agent.view.certified), int(time.time())
             self._judge_end(agent)
+            self._exempted_by_owner = _exempted_by_owner(agent)
             self._obstacle = agent.node.chain.obstacle
             self._under_way = agent.under_way()
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
@@ -181,6 +183,7 @@ class StateReporter:
                 "is_out": self.is_out,
                 "unread": self._unread,
                 "held_back": self._held_back,
+                "exempted_by_owner": self._exempted_by_owner,
                 "away": self._away(),
                 "obstacle": self._obstacle,
                 "chain_is_away": chain.is_away,
@@ -213,6 +216,18 @@ class StateReporter:
             if silent > limit:
                 away.append(sight.index)
         return away
+
+
+def _exempted_by_owner(agent: NodeAgent) -> list[int]:
+    """Return the members of a network that are exempt without a vote, by the configurations that are here."""
+    node = agent.node
+    training = node.chain.config.training
+    if training is None or not training.exempt:
+        return []
+    from ledgerfed.audit.results.network_checks import exempted_by_owner, exemptions  # it loads the gates
+
+    known = [epoch for epoch in agent.view.epochs if node.ports.blobs.has(epoch.config_hash)]
+    return exempted_by_owner(exemptions([(epoch, node.archive.config(epoch.config_hash)) for epoch in known]))
 
 
 keep_released(__name__)

@@ -32,7 +32,7 @@ from ledgerfed.node.runtime.studies.member_versions import member_versions, upgr
 from ledgerfed.protocol.charter import LAST_TIME, Stance
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST, RISK, STATISTICS
 from ledgerfed.store.study_folders import STUDIES, consortium_home
 
 DAMAGED, STOPPED, ERASED, LAPSED = "damaged", "stopped", "erased", "lapsed"
@@ -119,6 +119,11 @@ class StudySummary:
     def has_ended(self) -> bool:
         """Whether it is closed, withdrawn, lapsed or erased."""
         return self.state in (Stage.CLOSED, Stage.WITHDRAWN, LAPSED, ERASED)
+
+    @property
+    def may_warn_of_harm(self) -> bool:
+        """Whether it has certified rounds here, of a task that may train a network; a plug-in may."""
+        return bool(self.last_round) and self.task not in (FORECAST, RISK, STATISTICS)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, without the folder."""
