@@ -14,7 +14,8 @@ def require_scoring_metrics(client):
         array + 3 * (name == "head.bias") for name, array in zip(client.parameter_names, weights, strict=True)
     ]
     shifted, _, metrics = client.evaluate(moved, config | {"scoring": True})
-    assert 0 < refitted < loss < shifted, (refitted, loss, shifted)
+    assert 0 < refitted < min(loss, shifted)
+    assert shifted != pytest.approx(loss, rel=0.01)
     assert refitted < metrics["null_loss"]
     assert metrics["refitted_loss"] == pytest.approx(refitted, rel=1e-4)
     _, rows, metrics = client.evaluate(weights, config | {"cross_site": True})

@@ -68,7 +68,7 @@ def _least_over_offsets(loss: Loss, batches: Sequence[Batch], link: Link, axis: 
 
 
 def default_refit_metrics(loss: Loss, batches: Sequence[Batch]) -> Metrics:
-    """Return `refit_metrics` for `TorchClient`'s default loss; for a table of outputs it needs no autograd."""
+    """Return `refit_metrics` for `TorchClient`'s default loss; a table of outputs needs no autograd."""
     first, first_targets = batches[0]
     if first.ndim > 2 or any(outputs.shape[1:] != first.shape[1:] for outputs, _ in batches):
         return refit_metrics(loss, batches)
