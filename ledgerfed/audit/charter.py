@@ -23,7 +23,6 @@ from ledgerfed.audit.approved import require_as_approved
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.round_checks import blob, same
 from ledgerfed.errors import VerificationError
-from ledgerfed.membership.declared_sizes import agreed_sizes, agrees_on_sizes
 from ledgerfed.protocol.charter import Answer, Charter, SignedAnswer, Stance, StudyProposal
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import plain
@@ -157,9 +156,10 @@ def check_charter(
         )
     if config.roster and config.roster != tuple(one.answer.stake for one in charter.approvals):
         raise VerificationError("the roster has other stakes than the members signed with their approvals")
-    if agrees_on_sizes(config):
+    if config.training is not None or config.bounds_cases:
+        agreed = config.sizes if config.training is None else config.training.sizes
         stated = founding_sizes((approval.answer.stake for approval in charter.approvals), rules_of(config))
-        same("the first agreed sizes, which follow from the approvals,", agreed_sizes(config), stated)
+        same("the first agreed sizes, which follow from the approvals,", agreed, stated)
     if not founded.contract.quorum_governs:
         raise VerificationError(f"no quorum can govern a study on contract {founded.contract.version}")
     same("the first owner, which must be the contract itself,", founded.owner, study.contract)

@@ -19,21 +19,23 @@ from ledgerfed.tasks.network.defaults import network_config
 
 @pytest.mark.threat("W2")
 @pytest.mark.parametrize(
-    ("stated", "first", "passes"),
+    ("rules", "stated", "first", "passes"),
     [
-        ((900, 100, None, 120), (0, 100, 0, 120), True),
-        ((900, None, None, None), (), True),
-        ((900, 100, None, 120), (900, 100, 0, 120), False),
-        ((100, 100, 100, 100), (100, 1, 100, 100), False),
-        ((100, 100, 100, 100), (), False),
+        (7, (900, 100, None, 120), (0, 100, 0, 120), True),
+        (7, (900, None, None, None), (), True),
+        (7, (900, 100, None, 120), (900, 100, 0, 120), False),
+        (7, (100, 100, 100, 100), (100, 1, 100, 100), False),
+        (7, (100, 100, 100, 100), (), False),
+        (10, (900, 100, None, 120), (900, 100, 0, 120), True),
+        (10, (900, 100, None, 120), (0, 100, 0, 120), False),
     ],
 )
-def test_a_studys_first_sizes_follow_from_its_approvals(verify, stated, first, passes):
+def test_a_studys_first_sizes_follow_from_its_approvals(verify, rules, stated, first, passes):
     basis, shards = genesis_of()
     proposal = replace(PROPOSAL, task="network", settings=f'{{"basis":{basis.to_bytes().decode()}}}')
     stakes = enumerate(size and DeclaredSize(size) for size in stated)
     approvals = tuple(answer(index, proposal=proposal, stake=stake) for index, stake in stakes)
-    config = with_sizes(network_config(proposal.name, basis, 4), first)
+    config = with_sizes(network_config(proposal.name, basis, 4, rules=rules), first)
     history = StudyWalk(Charter(signed_proposal(proposal), approvals), config).history()
     report = verify(replace(history, shards=dict(zip(basis.initial, shards, strict=True))))
     assert report.passed if passes else "the first agreed sizes" in report.failure.found
