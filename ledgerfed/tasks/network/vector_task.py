@@ -121,7 +121,10 @@ class VectorTask(Task):
     def from_proposers_data(self, settings: NetworkDecisions) -> str:
         if settings.require_basis().builtin is not None:
             return "the names of your columns, and the standardisation or the time step of the model's inputs"
-        return "the names and shapes of your model's tensors; members of the study get its first weights"
+        shown = "the names and shapes of your model's tensors"
+        if settings.require_basis().classes:
+            shown += ", and the names of your classes"
+        return f"{shown}; members of the study get its first weights"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         decisions = with_basis(home, decisions_of(founder), lambda: self.genesis(home, founder, tell), tell)
