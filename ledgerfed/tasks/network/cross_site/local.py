@@ -13,12 +13,8 @@ from typing import Annotated, Final
 
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.document import Record
-from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS, Learner, Vector
 from ledgerfed.tasks.network.clients.scoring_metrics import AGREEMENT, CROSS_SITE_ROWS
-from ledgerfed.tasks.network.clients.vectors import read_model
 
 CROSS_SITE: Final = {"cross_site": True}
 """What the clients' `config` has throughout."""
@@ -52,11 +48,6 @@ class Score(Record):
     def agreement(self) -> float:
         """The correlation of the model's predictions with the site's labels."""
         return self.thousandths / 1000
-
-
-def read_first_model(basis: NetworkBasis, read: ReadShard) -> Vector:
-    """Return the values with which the federation would begin."""
-    return read_model(basis, vector_model(basis.hash(), 0, basis.size, basis.initial), read)
 
 
 def train_alone(learner: Learner, first: Vector, heading: str, tell: Callable[[str], None]) -> Vector:

@@ -45,6 +45,7 @@ from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.task import TRANSFORMER
 from ledgerfed.store import BlobStore
 from ledgerfed.store.site_record import note
+from ledgerfed.tasks.network.clients.first_model import first_vector
 from ledgerfed.tasks.network.clients.learner import Learner, Vector
 from ledgerfed.tasks.network.cross_site.folder import ExchangeFolder, ScoredModel, SiteReport
 from ledgerfed.tasks.network.cross_site.local import (
@@ -54,7 +55,6 @@ from ledgerfed.tasks.network.cross_site.local import (
     MOST_FITS,
     Gap,
     Score,
-    read_first_model,
     score_model,
     train_alone,
 )
@@ -120,11 +120,11 @@ class CrossSiteMember:
         site = self._task.newcomer(site, self._settings)
         self._task.require_suitable(site, self._record.name, self._basis)
         self._require_allowed(site)
-        first = self._first_model() if own is None else None
+        shards = self._first_shards() if own is None else []
         consent([*self._disclosure(shares_model=own is None)])
         with self._book.draft() as scratch, self._learner(site, scratch) as learner:
             if own is None:
-                assert first is not None
+                first = first_vector(self._basis, shards)
                 model = train_alone(learner, first, "training alone", lambda text: site.tell("fit", text))
                 if (scratch / PERSONAL).exists():
                     raise ConfigurationError(HAS_PERSONAL_LAYERS)
@@ -181,13 +181,12 @@ class CrossSiteMember:
         partners = ", ".join(name for name in self._members.values() if name != self._name)
         yield f"Let only {partners} read that folder. They keep what they read, even if they then decline."
 
-    def _first_model(self) -> Vector:
-        blobs = BlobStore(self._record.folder / "blobs") if self._is_proposer else None
+    def _first_shards(self) -> list[bytes]:
+        if self._is_proposer:
+            return [*map(BlobStore(self._record.folder / "blobs").get, self._basis.initial)]
         try:
-            return read_first_model(self._basis, self._folder.read_shard if blobs is None else blobs.get)
+            return [*map(self._folder.read_shard, self._basis.initial)]
         except NotFoundError as error:
-            if self._is_proposer:
-                raise
             raise NotFoundError(
                 f"{self._folder.path} lacks the first weights of {self._record.name!r}; let its proposer run "
                 "this command first, and get the files that it writes"
@@ -202,6 +201,8 @@ class CrossSiteMember:
         apart = replace(site, home=scratch, client=client)
         try:
             with self._task.learners(apart, self._record.name, self._basis) as learners:
+                if learners.app is not None:  # else its ServerApp would end, and save this model as final
+                    learners.app.hosted.rounds = MOST_FITS
                 yield learners.trainer
         except (FitError, ConfigurationError) as error:
             raise ConfigurationError(self._with_kept_log(error, scratch)) from error
@@ -232,7 +233,7 @@ class CrossSiteMember:
         )
         self._note(site, "share a cross-site model", f"SHA-256 {report.model.hex()}")
         if self._is_proposer:
-            for shard in map(BlobStore(self._record.folder / "blobs").get, self._basis.initial):
+            for shard in self._first_shards():
                 self._folder.write_shard(shard)
         self._folder.write_model(report.author, encoded)
         self._folder.write_report(report, self._signer)

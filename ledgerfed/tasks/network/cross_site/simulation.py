@@ -13,6 +13,7 @@ from ledgerfed.node.simulation.progress import progress_bar
 from ledgerfed.protocol.network_basis import MAX_VALUES
 from ledgerfed.tasks.network.clients.client_calls import CheckedClient
 from ledgerfed.tasks.network.clients.clients import Client, ClientLearner, check_pinned, found
+from ledgerfed.tasks.network.clients.first_model import first_vector
 from ledgerfed.tasks.network.clients.learner import Learner, Vector
 from ledgerfed.tasks.network.clients.round_config import SCORING, MemberConfig, round_config, with_keys
 from ledgerfed.tasks.network.cross_site.local import (
@@ -20,12 +21,11 @@ from ledgerfed.tasks.network.cross_site.local import (
     HAS_PERSONAL_LAYERS,
     Gap,
     Score,
-    read_first_model,
     score_model,
     train_alone,
 )
 from ledgerfed.tasks.network.cross_site.result import CrossSiteEvaluation, summarize
-from ledgerfed.tasks.network.simulation.simulate import _named
+from ledgerfed.tasks.network.simulation.simulate import name_clients
 
 
 def cross_site_evaluation(
@@ -56,9 +56,9 @@ def cross_site_evaluation(
         )
     if config is not None and not callable(config) and not hasattr(config, "keys"):
         raise InvalidValueError(f"config is a dict, or a function that returns one; got {config!r:.80}")
-    named, config = _named(clients), with_keys(config or {}, above=CROSS_SITE)
+    named, config = name_clients(clients), with_keys(config or {}, above=CROSS_SITE)
     basis, shards = found(next(iter(named.values())), config=config)
-    first = read_first_model(basis, dict(zip(basis.initial, shards, strict=True)).__getitem__)
+    first = first_vector(basis, shards)
     learners = {site: ClientLearner(client, basis, config) for site, client in named.items()}
     check_pinned(basis, learners)
     with ExitStack() as stack:
