@@ -9,7 +9,7 @@ import pytest
 from support.network.networks import TinyClient, probabilities, tiny_run
 
 import ledgerfed as lf
-from ledgerfed.audit.results.network_harm import harm_warnings
+from ledgerfed.audit.results.network_harm import harm_warnings, large_site_notes
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network_basis import REFITTED, Training
@@ -71,6 +71,24 @@ def test_the_largest_site_with_wrong_labels_is_rejected_named_and_ends_with_the_
     assert last.reputation.argmin() == 0
     assert fed.evaluate().loss[1:].max() < 0.5
     assert fed.manifests()[-1].aggregation.rule == "mean"
+
+
+def test_that_site_stays_rejected_when_the_others_have_converged():
+    clients = sites(wrong=True)
+    for client in clients:
+        client.steps *= 10
+    run = refitted_run(clients)
+    outcomes = [run.play() for _ in range(40)]
+    assert measures(outcomes[-1], 0)["clipping"] < ONE // 4
+    assert all(rejected(outcome) == [0] for outcome in outcomes[3:])
+    assert measures(outcomes[-1], 0)["harm"] > ONE // 10
+
+
+def test_a_site_whose_updates_are_clipped_to_nothing_is_told_to_check_its_learning_rate():
+    clients = sites(4)
+    clients[3].rate = 200
+    with pytest.warns(UserWarning, match="'3' sent updates about .* times too long .* learning rate"):
+        lf.simulate_network(clients, 4)
 
 
 def test_rules_9_still_admit_that_site():
@@ -209,11 +227,20 @@ def test_members_can_change_the_loss_between_rounds():
 
 def test_a_warning_ends_some_rounds_after_the_harm():
     run, manifests = refitted_run(sites()), []
-    for harm in [1] + [-1] * 13:
+    for harm in [1] + [-1] * 24:
         play_with(run, {0: harm})
         manifests.append(run.last)
     assert [warning.rounds for warning in harm_warnings(manifests[:4], str)] == [(1, 2, 3, 4)]
+    assert "(last in round 6), by up to 4.0%" in harm_warnings(manifests[:24], str)[0].text
     assert harm_warnings(manifests, str) == ()
+
+
+def test_harm_below_the_limit_gets_a_note_if_it_is_the_largest_sites():
+    run = refitted_run(sites())
+    for _ in range(3):
+        play_with(run, {0: 0.015, 1: 0.015})
+    (note,) = large_site_notes([run.last], str)
+    assert note.startswith("0 is the largest member, and raises the others' loss a little: by 0.9%")
 
 
 @pytest.mark.parametrize(

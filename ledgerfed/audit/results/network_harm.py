@@ -3,7 +3,9 @@
 An honest member is rejected now and then, so a warning needs a pattern. Rules:
 - a round counts against a member that was harmful or climbing (`consensus.vector.harm`), whether or not it
   could be rejected. With a plain loss, it counts if V7 or V8 rejected the update, or excused it;
-- a member is warned of if at least FEWEST of its RECENT judged rounds count against it, and half of them.
+- it also counts if the update was so long that clipping left next to nothing to score;
+- a member is warned of if at least FEWEST rounds count against it, and either half of its RECENT ones or a
+  quarter of all. Once the model has converged without a member, one step of it shows little harm.
 
 Internal: it may change in any release.
 """
@@ -26,6 +28,9 @@ STATISTICAL: Final = (Reason.LOW_SCORE, Reason.REVERSED)
 """The rejections that also meet an honest member now and then."""
 RECENT: Final = 12
 FEWEST: Final = 3
+NOTICEABLE: Final = LIMIT // 4
+OVERLONG: Final = 8
+"""An update is overlong if it is beyond its `norm_limit`, and clipping divides it by more than this."""
 REFITTING_CALL: Final = "`ledgerfed.scoring_metrics(outputs, targets)`"
 PLAIN_LOSS: Final = (
     "validators score by the plain loss, which cannot tell another event rate from wrong labels; for a "
@@ -48,8 +53,8 @@ class HarmWarning:
 
     Attributes:
         index: its registry index.
-        harm: the median harm in those rounds, as a share of the loss; 0 if only its direction was wrong.
-        rounds: the recent rounds that count against it.
+        harm: the greatest harm in those rounds, as a share of the loss; 0 if there was none.
+        rounds: the rounds that count against it.
         text: the warning, with the member's name and what to check.
     """
 
@@ -68,27 +73,34 @@ def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> 
                 judged.setdefault(verdict.index, []).append((manifest.round, verdict))
     warnings = []
     for index, history in judged.items():
-        recent = history[-RECENT:]
-        against = {number: verdict for number, verdict in recent if _counts_against(verdict)}
-        if len(against) >= FEWEST and 2 * len(against) >= len(recent):
+        against = {
+            number: verdict for number, verdict in history if _is_harmful(verdict) or _is_overlong(verdict)
+        }
+        recently = sum(number in against for number, _ in history[-RECENT:])
+        if len(against) >= FEWEST and (2 * recently >= RECENT or 4 * len(against) >= len(history)):
             verdicts = list(against.values())
-            harm = max(0, lower_median([_harm(verdict) for verdict in verdicts])) / ONE
-            text = _in_words(name(index), harm, verdicts, len(recent))
+            harm = max(0, *map(_harm, verdicts)) / ONE
+            rounds = f"in {len(against)} of its {len(history)} rounds (last in round {max(against)})"
+            text = _in_words(name(index), harm, verdicts, rounds)
             warnings.append(HarmWarning(index, harm, tuple(against), text))
     return tuple(sorted(warnings, key=lambda warning: -warning.harm))
 
 
 def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
-    """Yield the remedies if the gates for a plain loss have left out the updates of the largest member."""
+    """Yield what to check if the largest member does harm below the limit, or a plain loss left it out."""
+    for verdict in _largest(manifests[-1:]):
+        measures = dict(verdict.measures)
+        if measures.get(HARM, 0) > NOTICEABLE and not measures[HARMFUL]:
+            yield (
+                f"{name(verdict.index)} is the largest member, and raises the others' loss a little: by "
+                f"{measures[HARM] / ONE:.1%}, below the limit of {LIMIT / ONE:.0%}. Its data may just "
+                "differ, but wrong labels can look the same; a cross-site evaluation tests for reversed ones"
+            )
     left_out: Counter[int] = Counter()
-    for manifest in manifests:
-        sizes = [dict(verdict.measures).get("size", 0) for verdict in manifest.verdicts]
-        for verdict, size in zip(manifest.verdicts, sizes, strict=True):
-            measures = dict(verdict.measures)
-            is_plain = CLIMBED in measures and HARM not in measures
-            is_large = size == max(sizes) > lower_median(sizes)
-            if is_plain and is_large and (verdict.reason in STATISTICAL or SET_ASIDE in measures):
-                left_out[verdict.index] += 1
+    for verdict in _largest(manifests):
+        measures = dict(verdict.measures)
+        if HARM not in measures and (verdict.reason in STATISTICAL or SET_ASIDE in measures):
+            left_out[verdict.index] += 1
     for index, count in left_out.items():
         yield (
             f"{name(index)} is the largest member, and disagreed with the others: the model lacks {count} of "
@@ -96,7 +108,21 @@ def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) 
         )
 
 
-def _counts_against(verdict: Verdict) -> bool:
+def _largest(manifests: Sequence[Manifest]) -> Iterator[Verdict]:
+    """Yield each round's verdict on its largest member, unless most are as large."""
+    for manifest in manifests:
+        judged = [verdict for verdict in manifest.verdicts if CLIMBED in dict(verdict.measures)]
+        sizes = [dict(verdict.measures).get("size", 0) for verdict in judged]
+        if sizes and max(sizes) > lower_median(sizes):
+            yield judged[sizes.index(max(sizes))]
+
+
+def _is_overlong(verdict: Verdict) -> bool:
+    measures = dict(verdict.measures)
+    return measures["norm"] > measures["norm_limit"] and OVERLONG * measures["clipping"] < ONE
+
+
+def _is_harmful(verdict: Verdict) -> bool:
     measures = dict(verdict.measures)
     is_rejected = verdict.reason in STATISTICAL
     return is_rejected or bool(measures.get(HARMFUL) or measures.get("unlike"))
@@ -111,20 +137,25 @@ def _harm(verdict: Verdict) -> int:
     return -score * ONE // max(1, ONE - abs(score))
 
 
-def _in_words(name: str, harm: float, against: Sequence[Verdict], judged: int) -> str:
+def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str) -> str:
     rejected = sum(not verdict.admitted for verdict in against)
-    rounds = f"in {len(against)} of its last {judged} rounds"
     weighted = sum(verdict.weight > 0 for verdict in against)
     fate = f"{rejected} of these updates were rejected, and {weighted} entered the model"
-    if not harm:
-        finding = f"{name} sent updates that point away from a lower loss {rounds}"
+    if 2 * sum(map(_is_harmful, against)) < len(against):
+        clipping = lower_median([dict(verdict.measures)["clipping"] for verdict in against])
+        return (
+            f"{name} sent updates about {ONE // max(1, clipping):,} times too long {rounds}, so they were "
+            "clipped. Check its learning rate and the scaling of its inputs"
+        )
+    if 2 * sum(verdict.reason is Reason.REVERSED for verdict in against) > len(against) or not harm:
+        finding = f"{name} sent updates that point against the others' {rounds}, with a harm of {harm:.1%}"
     elif HARM in dict(against[-1].measures):
         finding = (
-            f"{name} raised the other members' loss {rounds}, by {harm:.1%} of the first model's loss for a "
-            f"whole update (the limit is {LIMIT / ONE:.0%})"
+            f"{name} raised the other members' loss {rounds}, by up to {harm:.1%} of the first model's loss "
+            f"for a whole update (the limit is {LIMIT / ONE:.0%})"
         )
     else:
-        finding = f"{name} left the other members' loss {harm:.0%} above that of an ordinary update {rounds}"
+        finding = f"{name} left the other members' loss up to {harm:.0%} above an ordinary update's {rounds}"
     text = f"{finding}; {fate}. {_CHECK}"
     if not rejected:
         return f"{text}. It may also hold data that no other member has"

@@ -32,6 +32,7 @@ from ledgerfed.consensus.vector.measures import with_scores
 from ledgerfed.consensus.vector.sizes import exempt
 from ledgerfed.consensus.vector.survey import Survey
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.score import ONE, lower_median
 
 HARM: Final = "harm"
@@ -95,9 +96,12 @@ def kept_record(given: RoundInput, index: int) -> dict[str, int]:
 def _harm_in_round(given: RoundInput, index: int) -> int | None:
     """Return the harm of a member's update; None if too few have scored it (rule 1)."""
     config = given.config
-    harms = [-score for score in scores_of(given, index).values()]
-    needed = len(set(config.committee) - {index}) if config.is_unanimous else 2 * config.faults
-    return lower_median(harms) if harms and len(harms) >= needed else None
+    scores = scores_of(given, index)
+    others = set(config.committee) - {index}
+    enough = at_least(len(others) if config.is_unanimous else 2 * config.faults, others)
+    if not scores or not enough.is_met(scores):
+        return None
+    return lower_median([-score for score in scores.values()])
 
 
 def _record(given: RoundInput, index: int) -> _Record:

@@ -15,6 +15,7 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import FitError, NotFoundError
 from ledgerfed.node.rounds.context import NodeContext
 from ledgerfed.node.rounds.pacing import Pace, Stopwatch
+from ledgerfed.node.rounds.reporting import EVER
 from ledgerfed.node.rounds.work import PendingError
 from ledgerfed.protocol.replay.rounds import CertifiedRound
 from ledgerfed.tasks.network.clients.harm_scores import FirstModel
@@ -101,7 +102,7 @@ class Scoring:
         elif job.task.scoring_failure is not None:
             self._node.reporter.note("note", job.task.scoring_failure, view.opened_at)
         elif job.task.lacks_refitted_loss:
-            self._node.reporter.note("note", _NO_REFITTED_LOSS, view.opened_at)
+            self._node.reporter.note("note", _NO_REFITTED_LOSS, EVER)
         return job.result.result()
 
     def close(self) -> None:

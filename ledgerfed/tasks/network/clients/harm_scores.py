@@ -3,7 +3,9 @@
 A plain loss rises when a member has another event rate, as it does when a member has wrong labels. A loss
 with a refitted offset for each output rises only for the second. Rules:
 1. All validators score the first SCORED updates of the round's lot (`consensus.vector.lot`).
-2. A validator evaluates the round's model, and that model with each clipped update at its FedAvg share.
+2. A validator evaluates the round's model, and that model with each clipped update at its FedAvg share,
+   up to LARGEST_SHARE. A harmful member's is not clipped: as the others converge, clipping would shrink it
+   until it seemed mended.
 3. The rise is the smaller of those of the plain and of the refitted loss. A client without the second has
    only the first.
 4. The harm is the rise over the share, and over the loss of the first model. The score is minus the harm.
@@ -21,16 +23,19 @@ from math import isfinite, isqrt, nan
 from typing import Final
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.round_input import Candidate
+from ledgerfed.consensus.round_input import Candidate, last_measures
 from ledgerfed.consensus.vector.gates import vector_of
+from ledgerfed.consensus.vector.harm import HARMFUL
 from ledgerfed.consensus.vector.lot import by_lot
-from ledgerfed.consensus.vector.sizes import ordinary_size, overclaims
+from ledgerfed.consensus.vector.sizes import exempt, ordinary_size, overclaims
 from ledgerfed.consensus.vector.survey import Survey
 from ledgerfed.consensus.vector.weights import Leeway, clipping
 from ledgerfed.protocol.score import ONE
 from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS, Evaluated
 
 SCORED: Final = 2
+LARGEST_SHARE: Final = 1 / 3
+"""The rise grows with the square of a long step, which would count against an honest giant."""
 MOST_NULL_LOSSES: Final = 4
 """An untrained model of ten classes has 3.3 at a validator that holds two of them."""
 LARGEST_HARM: Final = 0.25
@@ -65,10 +70,12 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
     candidates = {c.index: c for c in seen.passed}
     clips = {index: clipping(given, c, usual, leeway) for index, c in candidates.items()}
     pulls = {index: sizes[index] * clips[index] * isqrt(c.square) for index, c in candidates.items()}
-    return [
-        Trial(candidates[index], share=sizes[index] / sum(sizes.values()), clipping=clips[index] / ONE)
-        for index in by_lot(given, pulls)[:SCORED]
-    ]
+    trials = []
+    for index in by_lot(given, pulls)[:SCORED]:
+        is_harmful = last_measures(given, index).get(HARMFUL) and index not in exempt(given)
+        share = min(LARGEST_SHARE, sizes[index] / sum(sizes.values()))
+        trials.append(Trial(candidates[index], share, clipping=1.0 if is_harmful else clips[index] / ONE))
+    return trials
 
 
 def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, share: float) -> int:
