@@ -718,8 +718,8 @@ class HarmWarning(Schema):
 
     node: int
     member: Name
-    harm: float = Field(description="The median harm as a share of the loss; 0 if only a direction was wrong")
-    rounds: list[int] = Field(description="The recent rounds that count against the member")
+    harm: float = Field(description="The measured harm as a share of the loss; 0 if there was none")
+    rounds: list[int] = Field(description="The rounds that count against the member")
     text: str = Field(description="The warning for people, with what to check; its wording may change")
 
 

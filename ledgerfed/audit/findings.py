@@ -70,7 +70,7 @@ def harm_findings(report: AuditReport, name: Names) -> list[tuple[str, str]]:
     gaps = report.gaps_in_checks(name)
     labelled += [("Caution", gap) for gap in gaps[:_MOST_GAPS]]
     if further := gaps[_MOST_GAPS:]:
-        labelled.append(("Caution", f"section 2 has {counted(len(further), 'further gap')} in the checks"))
+        labelled.append(("Caution", f"section 2 has {counted(len(further), 'further caution')}"))
     return labelled
 
 

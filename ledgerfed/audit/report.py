@@ -328,7 +328,7 @@ class AuditReport:
         return warnings_of(self.config, self.manifests, name) if self.config and self.passed else ()
 
     def gaps_in_checks(self, name: Names = by_index) -> list[str]:
-        """Return sentences on whom a network's gates spare or have spared, and on a plain loss."""
+        """Return sentences on a network's ended warnings, its spared members, and a plain loss."""
         if self.config is None or self.network is None or not self.passed:
             return []
         granted = self.network.exemptions

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.audit.results.defence_notes import notes_on
 from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
-from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS, gaps_in_checks, setting_lines, warnings_of
+from ledgerfed.audit.results.network_checks import gaps_in_checks, setting_lines, warnings_of
 from ledgerfed.audit.results.network_credit import cautions
 from ledgerfed.audit.results.odds_ratios import OddsRatio
 from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Table
@@ -46,9 +46,8 @@ def model_results(
     said = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
     tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
     details = {"state": "running", "sums": 0, "model": model, "members": []}
-    watched = manifests[-WATCHED_ROUNDS:]
-    warnings = [f"Warning: {warning.text}." for warning in warnings_of(config, watched, name)]
-    gaps = [f"Caution: {gap}." for gap in gaps_in_checks(config, watched, name)]
+    warnings = [f"Warning: {warning.text}." for warning in warnings_of(config, manifests, name)]
+    gaps = [f"Caution: {gap}." for gap in gaps_in_checks(config, manifests, name)]
     return Results(tables=tables, notes=(said, *warnings, *gaps, *cautions(manifests, name)), details=details)
 
 

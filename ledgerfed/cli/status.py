@@ -127,7 +127,7 @@ def _warnings(directory: Path, found: Status) -> tuple[list[dict[str, Any]], lis
 def _network(directory: Path, found: Status) -> tuple[dict[str, Any], list[str]]:
     """Return how a network's members are checked, and the cautions from its rounds, as JSON and as lines."""
     from ledgerfed.audit.networks import Design
-    from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS, gaps_in_checks, scoring_loss_in_words
+    from ledgerfed.audit.results.network_checks import gaps_in_checks, scoring_loss_in_words
     from ledgerfed.audit.results.network_credit import cautions
     from ledgerfed.protocol.replay.words import namer
     from ledgerfed.tasks.network.member import open_network
@@ -139,7 +139,7 @@ def _network(directory: Path, found: Status) -> tuple[dict[str, Any], list[str]]
         said = [*cautions(manifests, name)]
     except LedgerFedError as error:
         manifests, said = (), [f"the certified rounds cannot be read: {error}"]
-    said += gaps_in_checks(config, manifests[-WATCHED_ROUNDS:], name, by_owner)
+    said += gaps_in_checks(config, manifests, name, by_owner)
     design = Design((config,))
     document = {
         "cautions": said,

@@ -113,10 +113,11 @@ def test_an_audit_has_the_warning_in_its_verdict_and_as_its_first_finding(lab, w
 
 
 @pytest.mark.slow
-def test_the_log_tells_a_warning_once_and_its_end_once_and_remembers_through_a_restart(new_lab):  # noqa: F811
+def test_a_warning_is_logged_once_outlasts_a_restart_and_ends_as_a_caution(serve):
     walk = HarmfulWalk().run_rounds(8)
     walk.large_score = ONE // 8
-    home, manifests = new_lab(walk.run_rounds(20)).directory, walk.manifests()
+    lab = serve(walk.run_rounds(20))
+    home, manifests = lab.directory, walk.manifests()
 
     def logged(rounds):
         lines = []
@@ -128,6 +129,9 @@ def test_the_log_tells_a_warning_once_and_its_end_once_and_remembers_through_a_r
         return [line for line in lines if "warning" in line.step + line.detail and NAME in line.detail]
 
     assert [line.step for line in logged(manifests)] == ["warning", "note"]
+    assert f"Caution: {NAME} was warned of for updates between rounds 1 and " in status(lab)
+    assert findings(lab)[0].startswith(f"Caution: {NAME} was warned of")
+    assert "Warning" not in status(lab)
     assert [(line.step, line.round) for line in logged(manifests[7:8])] == [("warning", 8)]
 
 

@@ -3,7 +3,8 @@
 Rules:
 - warnings of harm (`audit.results.network_harm`) are given from rules 10 on. The verdicts of earlier rules
   can follow a large member with wrong labels, and would then name the honest ones;
-- a node, its status and its pages read the newest WATCHED_ROUNDS. An audit reads all rounds.
+- a warning rests on the newest WATCHED_ROUNDS, so a node, its pages and an audit give the same;
+- wrong labels do little harm to a model that has converged, so a warning that has ended stays as a caution.
 
 Internal: it may change in any release.
 """
@@ -14,7 +15,13 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from ledgerfed.audit.results.network_harm import PLAIN_LOSS, HarmWarning, harm_warnings
+from ledgerfed.audit.results.network_harm import (
+    PLAIN_LOSS,
+    RECENT,
+    HarmWarning,
+    harm_warnings,
+    large_site_notes,
+)
 from ledgerfed.consensus.vector.harm import HARM, HARMFUL
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import FederationConfig
@@ -82,7 +89,25 @@ def warnings_of(
     config: FederationConfig, manifests: Sequence[Manifest], name: Names
 ) -> tuple[HarmWarning, ...]:
     """Return the warnings of harm after these certified rounds, if the federation's rules give any."""
-    return harm_warnings(manifests, name) if warns_of_harm(config) else ()
+    return harm_warnings(manifests[-WATCHED_ROUNDS:], name) if warns_of_harm(config) else ()
+
+
+def ended_warnings(config: FederationConfig, manifests: Sequence[Manifest], name: Names) -> Iterator[str]:
+    """Yield a sentence on each member that was warned of in these rounds, and is not any more."""
+    step = RECENT // 2  # each look takes a pass over the watched rounds
+    earlier: dict[int, list[HarmWarning]] = {}
+    for end in range(step, len(manifests), step):
+        for warning in warnings_of(config, manifests[:end], name):
+            earlier.setdefault(warning.index, []).append(warning)
+    present = {warning.index for warning in warnings_of(config, manifests, name)}
+    for index in sorted(earlier.keys() - present):
+        warnings = earlier[index]
+        peak = max(warning.harm for warning in warnings)
+        yield (
+            f"{name(index)} was warned of for updates between rounds {warnings[0].rounds[0]} and "
+            f"{warnings[-1].rounds[-1]}, with a harm of up to {peak:.1%}. "
+            "The warning has ended, which does not show that the cause was mended; ask that member"
+        )
 
 
 def warning_document(warning: HarmWarning, member: str | None) -> dict[str, Any]:
@@ -123,18 +148,21 @@ def harm_in_words(verdict: Verdict) -> str | None:
     mean = f"the running mean of its harm is {measures[HARM] / ONE:.1%}"
     if verdict.admitted:
         return f"was admitted although its recent updates raised the others' loss: {mean}"
-    return f"raised the others' loss with its recent updates: {mean}, and must fall to 0"
+    return f"raised the others' loss with its recent updates; {mean}, and must fall to 0"
 
 
 def gaps_in_checks(
     config: FederationConfig, manifests: Sequence[Manifest], name: Names, by_owner: Collection[int] = ()
 ) -> Iterator[str]:
-    """Yield a sentence on each gap in the check of harm; the owner alone has exempted those `by_owner`."""
+    """Yield the ended warnings and the gaps in the check; the owner alone has exempted those `by_owner`."""
     if config.network is None:
         return
     training = config.training or Training()
+    yield from ended_warnings(config, manifests, name)
+    if _chooses_loss(config):
+        yield from large_site_notes(manifests, name)
     if rules_of(config).spares_major_sites:
-        for index, share in _major_shares(manifests).items():
+        for index, share in _major_shares(manifests[-WATCHED_ROUNDS:]).items():
             yield (
                 f"{name(index)} has {share:.0%} of the examples. Under rules {config.least_rules}, a member "
                 "with over a third was not checked for wrong labels, and honest members may be rejected in "
