@@ -145,8 +145,8 @@ class AdaptivePoisoner:
     """A `SumTask` that sends the direction of the `honest` one, and so passes the test.
 
     It then fills the radius of every step. It allows for the honest members' answer, and so prefers the
-    directions in which they resist least. Its `claims` are "true", or it declares four times its cases,
-    raises the intercept, and claims the "most" or the "least" curvature and information.
+    directions in which they resist least. Its `claims` are "true", or it declares four times its cases as far
+    as its size allows, raises the intercept, and claims the "most" or the "least" curvature and information.
     """
 
     honest: DescentSums
@@ -166,7 +166,7 @@ class AdaptivePoisoner:
         if totals_are_due(start.before):
             return skewed(own, self.skew)
         if descent.stage is Stage.DIRECTIONS:
-            return own if self.claims == "true" else self._declared(own)
+            return own if self.claims == "true" else self._declared(own, start)
         if descent.stage is Stage.SKETCH:
             return own
         basis = refined(self.honest.basis, start.before.sums.totals)
@@ -180,12 +180,12 @@ class AdaptivePoisoner:
             rest = (residuals.radius, whole.radius + claimed, claimed, claimed, rest[4], *excess)
         return replace(own, values=(*(unit(pull) * (gradient.radius - 1)).astype(int).tolist(), *rest))
 
-    def _declared(self, own: Summand) -> Summand:
+    def _declared(self, own: Summand, start: SumStart) -> Summand:
         sign, curvature = (1, MOST_CURVATURE) if self.claims == "most" else (-1, 1)
         return replace(
             own,
             values=(*own.values[:-2], START, sign * HALF_WEIGHT),
-            cases=4 * own.cases,
+            cases=min(4 * own.cases, start.before.config.most_cases(start.index)),
             votes=(curvature, *own.votes[1:]),
         )
 

@@ -116,7 +116,7 @@ def assert_any_fit_ends_alike_in_both_verifiers(config, random):
 def test_extreme_totals_votes_and_sizes_give_provable_bounds_and_a_model(intercepts, ridge):
     random = Random(f"{intercepts} {ridge}")
     for steps, scale in ((1, 30), (3, 0), (8, 30), (32, FINEST_SCALE)):
-        for rules in (7, 8, 9):
+        for rules in (7, 8, 9, 10):
             changes = {"ridge": ridge, "limit": random.choice((0, 4)), **INTERCEPTS[intercepts]}
             config = configured(random.choice((1, 3, 9)), steps, scale, rules, **changes)
             assert_any_fit_ends_alike_in_both_verifiers(config, random)
