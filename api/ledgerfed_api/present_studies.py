@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
 from urllib.parse import quote
 
+from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.studies.waiting import Wait
@@ -77,7 +78,7 @@ def _warnings(study: ListedStudy) -> list[str]:
     from ledgerfed.tasks.network.harm_notes import warnings_in  # only a network's server loads the task
 
     try:
-        return [warning.text for warning in warnings_in(study.summary.folder)]
+        return [warning.text for warning in warnings_in(study.summary.folder, newest=WATCHED_ROUNDS)]
     except LedgerFedError:  # its text may have a path of this machine
         return ["its rounds cannot be read here; `ledgerfed status` on the member's machine gives the reason"]
 

@@ -114,9 +114,9 @@ def test_an_audit_has_the_warning_in_its_verdict_and_as_its_first_finding(lab, w
 
 @pytest.mark.slow
 def test_a_warning_is_logged_once_outlasts_a_restart_and_ends_as_a_caution(serve):
-    walk = HarmfulWalk().run_rounds(8)
+    walk = HarmfulWalk().run_rounds(2)
     walk.large_score = ONE // 8
-    lab = serve(walk.run_rounds(20))
+    lab = serve(walk.run_rounds(36))
     home, manifests = lab.directory, walk.manifests()
 
     def logged(rounds):
@@ -132,7 +132,7 @@ def test_a_warning_is_logged_once_outlasts_a_restart_and_ends_as_a_caution(serve
     assert f"Caution: {NAME} was warned of for updates between rounds 1 and " in status(lab)
     assert findings(lab)[0].startswith(f"Caution: {NAME} was warned of")
     assert "Warning" not in status(lab)
-    assert [(line.step, line.round) for line in logged(manifests[7:8])] == [("warning", 8)]
+    assert [(line.step, line.round) for line in logged(manifests[5:6])] == [("warning", 6)]
 
 
 @pytest.mark.slow

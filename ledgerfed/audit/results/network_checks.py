@@ -3,7 +3,7 @@
 Rules:
 - warnings of harm (`audit.results.network_harm`) are given from rules 10 on. The verdicts of earlier rules
   can follow a large member with wrong labels, and would then name the honest ones;
-- a warning rests on the newest WATCHED_ROUNDS, so a node, its pages and an audit give the same;
+- a node's log and its server read the newest WATCHED_ROUNDS. Commands and an audit read all rounds;
 - wrong labels do little harm to a model that has converged, so a warning that has ended stays as a caution.
 
 Internal: it may change in any release.
@@ -89,7 +89,7 @@ def warnings_of(
     config: FederationConfig, manifests: Sequence[Manifest], name: Names
 ) -> tuple[HarmWarning, ...]:
     """Return the warnings of harm after these certified rounds, if the federation's rules give any."""
-    return harm_warnings(manifests[-WATCHED_ROUNDS:], name) if warns_of_harm(config) else ()
+    return harm_warnings(manifests, name) if warns_of_harm(config) else ()
 
 
 def ended_warnings(config: FederationConfig, manifests: Sequence[Manifest], name: Names) -> Iterator[str]:
@@ -97,7 +97,7 @@ def ended_warnings(config: FederationConfig, manifests: Sequence[Manifest], name
     step = RECENT // 2  # each look takes a pass over the watched rounds
     earlier: dict[int, list[HarmWarning]] = {}
     for end in range(step, len(manifests), step):
-        for warning in warnings_of(config, manifests[:end], name):
+        for warning in warnings_of(config, manifests[max(0, end - WATCHED_ROUNDS) : end], name):
             earlier.setdefault(warning.index, []).append(warning)
     present = {warning.index for warning in warnings_of(config, manifests, name)}
     for index in sorted(earlier.keys() - present):

@@ -20,10 +20,10 @@ from ledgerfed.store import BlobStore
 from ledgerfed.tasks.network.member import certified_in
 
 
-def warnings_in(home: Path) -> tuple[HarmWarning, ...]:
-    """Return the warnings of any federation's directory; LedgerFedError: its rounds cannot be read."""
+def warnings_in(home: Path, *, newest: int | None = None) -> tuple[HarmWarning, ...]:
+    """Return a directory's warnings, by all rounds or so many `newest`; LedgerFedError: it is damaged."""
     file = require_founded(home)
-    return harm_warnings(_watched_rounds(home), namer(file.names)) if warns_of_harm(file.config) else ()
+    return harm_warnings(_read_rounds(home, newest), namer(file.names)) if warns_of_harm(file.config) else ()
 
 
 class HarmNotes:
@@ -41,7 +41,7 @@ class HarmNotes:
             return
         if not self._rounds:
             try:
-                self._rounds.extend(_watched_rounds(self._home))
+                self._rounds.extend(_read_rounds(self._home, WATCHED_ROUNDS))
             except LedgerFedError as error:
                 self._tell(manifest, "note", f"warnings of harm leave out the earlier rounds: {error}")
         while self._rounds and self._rounds[-1].round >= manifest.round:
@@ -62,6 +62,8 @@ class HarmNotes:
         self._seat.on_progress(Progress(manifest.round, self._seat.index, step, line))
 
 
-def _watched_rounds(home: Path) -> list[Manifest]:
+def _read_rounds(home: Path, newest: int | None) -> list[Manifest]:
     blobs, digests = BlobStore(home / "blobs"), [*certified_in(home).values()]
-    return [Manifest.from_bytes(blobs.get(digest)) for digest in digests[-WATCHED_ROUNDS:]]
+    if newest is not None:
+        digests = digests[-newest:]
+    return [Manifest.from_bytes(blobs.get(digest)) for digest in digests]
