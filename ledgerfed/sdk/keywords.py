@@ -167,8 +167,8 @@ class ClientKeywords(TypedDict, total=False):
     size: Annotated[
         int | None,
         _of_client(
-            "Network: your number of training examples, which all members see; the Transformer counts its "
-            "own. Statistics: a public bound on your rows."
+            "Network: your number of training examples, which all members see; default: the client's "
+            "`num_examples`. Statistics: a public bound on your rows."
         ),
     ]
     mlflow: Annotated[

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from ledgerfed.audit.results.network_harm import large_site_notes
 from ledgerfed.consensus.draw import FIRST_CLAIM
 from ledgerfed.consensus.vector.direction import LEAD_FLOOR, PROGRESS_FLOOR
 from ledgerfed.consensus.vector.findings import SET_ASIDE
@@ -152,11 +151,10 @@ def _rounds(count: int) -> str:
 
 
 def cautions(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
-    """Yield what each giant can do, whether the largest member was left out, and whether V7 was blind."""
+    """Yield what each giant can do, and whether gate V7 has been blind."""
     by_claims = any(FIRST_CLAIM in dict(v.measures) for one in manifests[-1:] for v in one.verdicts)
     claims = last_claims(manifests).items()
     yield from giants_in_words([MemberSize(name(i), c.size, c.claimed, by_claims) for i, c in claims])
-    yield from large_site_notes(manifests, name)
     directions = [found for one in manifests if len(found := _directions(one)) > PAIR]
     if len(directions) >= BLIND_FROM and not any(map(_has_power, directions)):
         yield BLIND.format(len(directions))

@@ -3,6 +3,7 @@
 An honest member is rejected now and then, so a warning needs a pattern. Rules:
 - a round counts against a member that was harmful or climbing (`consensus.vector.harm`), whether or not it
   could be rejected. With a plain loss, it counts if V7 or V8 rejected the update, or excused it;
+- it does not count if the update stood apart, as a sole holder's does; `network_credit` notes that;
 - it also counts if the update was so long that clipping left next to nothing to score;
 - a member is warned of if at least FEWEST rounds count against it, and either half of its RECENT ones or a
   quarter of all. Once the model has converged without a member, one step of it shows little harm.
@@ -108,6 +109,16 @@ def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) 
         )
 
 
+def simulation_notes(manifests: Sequence[Manifest], names: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Return the texts of the warnings, and the notes on the largest member."""
+
+    def name(index: int) -> str:
+        return repr(names[index])
+
+    warnings = [warning.text for warning in harm_warnings(manifests, name)]
+    return warnings, list(large_site_notes(manifests, name))
+
+
 def _largest(manifests: Sequence[Manifest]) -> Iterator[Verdict]:
     """Yield each round's verdict on its largest member, unless most are as large."""
     for manifest in manifests:
@@ -124,6 +135,8 @@ def _is_overlong(verdict: Verdict) -> bool:
 
 def _is_harmful(verdict: Verdict) -> bool:
     measures = dict(verdict.measures)
+    if measures.get("spared"):
+        return False
     is_rejected = verdict.reason in STATISTICAL
     return is_rejected or bool(measures.get(HARMFUL) or measures.get("unlike"))
 

@@ -83,7 +83,9 @@ def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> 
         if index in rejected:
             verdict = replace(verdict, reason=Reason.REVERSED if index in climbing else Reason.LOW_SCORE)
         verdicts[index] = replace(verdict, measures=measured(measures))
-    unlike = Unlike(excused=frozenset(), spared=spared)
+    unlike = Unlike(
+        excused=frozenset(index for index in harmful | climbing if index == spared), spared=spared
+    )
     return Findings(verdicts, unlike, harmless=frozenset(records.keys() - harmful), major=seen.major)
 
 

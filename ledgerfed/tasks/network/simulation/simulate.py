@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from ledgerfed.audit.results.lighter_updates import lighter_updates
 from ledgerfed.audit.results.network_credit import credit_of
-from ledgerfed.audit.results.network_harm import STATISTICAL, harm_warnings
+from ledgerfed.audit.results.network_harm import STATISTICAL, simulation_notes
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.course_notes import draw_notes, finish_notes
 from ledgerfed.membership.optimizer_plan import proximal_keys
@@ -208,10 +208,10 @@ def _simulated(
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     notes += (*members.finish(), *draw_notes(run.config, len(named)))
-    notes += tuple(
-        warning.text for warning in harm_warnings(played.decided, lambda index: repr(named[index]))
-    )
+    warnings, on_largest = simulation_notes(played.decided, named)
+    notes += tuple(warnings)
     warn(notes)
+    notes += tuple(on_largest)
     notes += tuple(_rejections(named, played, is_told=lambda verdict: verdict.reason in STATISTICAL))
     notes += lighter_updates(played.decided, lambda index: repr(named[index]))
     notes += (*finish_notes(played.finish), *stopped, *members.notes, *class_notes(learners))

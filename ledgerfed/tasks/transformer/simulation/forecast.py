@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.audit.results.network_harm import harm_warnings
+from ledgerfed.audit.results.network_harm import simulation_notes
 from ledgerfed.data.regression import Basis
 from ledgerfed.data.series import Panel
 from ledgerfed.errors import FitError, InvalidValueError
@@ -130,7 +130,8 @@ def play_transformer(
     names = tuple(able)
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
-    notes += [warning.text for warning in harm_warnings(record.decided, lambda index: repr(names[index]))]
+    warnings, on_largest = simulation_notes(record.decided, names)
+    notes += (*warnings, *on_largest)
     certified = {one.round: one.model for one in record.decided}
     if is_possible:
         notes += (*draw_notes(run.config, len(learners)), *finish_notes(record.finish), *caveats(run.config))

@@ -12,7 +12,7 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.audit.results.lighter_updates import lighter_updates
-from ledgerfed.audit.results.network_harm import harm_warnings
+from ledgerfed.audit.results.network_harm import simulation_notes
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.errors import InvalidValueError
@@ -136,8 +136,10 @@ def simulate_risk_transformer(
     clients = {name: client(own, seed) for seed, (name, own) in enumerate(examples.items())}
     with shown.steps() as tell:
         played = _play(network, clients, rounds=rounds, byzantine=byzantine, options=round_options, tell=tell)
-    warn(played.notes)
+    warnings, on_largest = simulation_notes(played.decided, [*clients])
+    warn((*played.notes, *warnings))
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *node_needs(linear, read, members), *played.notes)
+    notes += (*warnings, *on_largest)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
     sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
     notes += (*finish_notes(played.finish), *caveats(played.run.config))
@@ -200,8 +202,6 @@ def _play(
     notes = (*absences([*clients], record.sat_out, ()), *aborted)
     if not record.decided:
         raise InvalidValueError(f"no round was certified; {notes[0]}")
-    warnings = harm_warnings(record.decided, lambda index: repr([*clients][index]))
-    notes += tuple(warning.text for warning in warnings)
     notes += draw_notes(config, len(clients))
     return _TrainedNetwork(
         basis=basis,
