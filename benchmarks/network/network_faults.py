@@ -2,10 +2,10 @@
 
     make bench-network BENCH=faults ARGS="DIRECTORY [--parts tables images] [--cache CACHE]"
 
-`network_faults_sites.py` and `network_faults_held_out.py` name the files of the directory, and
-`network_faults_members.py` the faults. The arms are FedAvg, rules 9, and the newest rules with a plain and
-with a refitted loss. Points are 100 times the AUROC, the accuracy or R², and are lost to FedAvg without the
-faulty site. The exit status is 1 if a figure is beyond its limit, unless it is a known miss.
+`network_faults_sites.py`, `network_faults_further.py` and `network_faults_held_out.py` name the files of the
+directory, and `network_faults_members.py` the faults. The arms are FedAvg, rules 9, and the newest rules with
+a plain and with a refitted loss. Points are 100 times the AUROC, the accuracy or R², and are lost to FedAvg
+without the faulty site. The exit status is 1 if a figure is beyond its limit, unless it is a known miss.
 """
 
 from __future__ import annotations

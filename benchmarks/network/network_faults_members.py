@@ -23,12 +23,14 @@ import network_reputation_members as reputation
 import numpy as np
 from network_accuracy_clients import Config, Parameters, Rows
 from network_conformance_members import count_outputs, flip_sign, sites_at
+from network_faults_further import FURTHER
 from network_faults_held_out import HELD_OUT
 from network_faults_sites import LAYOUTS, MNIST, Predict, cnn_predictor
 from network_reputation import ALL_OTHERS
 
 HONEST, ABSENT, REVERSED, LYING = "none", "absent", "reversed labels", "lying validators"
 WRONG_RATE: Final = 50
+TORCH_SETS: Final = FURTHER | HELD_OUT
 REPUTATION_CASES: Final = {
     "CNN, a sole holder": {"split": "sole"},
     "CNN, a large attacker": {"count": 1, "claim": ALL_OTHERS},
@@ -122,7 +124,7 @@ class Case:
         """Return the sites, ready for their first round."""
         if self.name in REPUTATION_CASES:
             return self._reputation_federation(directory)
-        read = HELD_OUT[self.name].layout if self.name in HELD_OUT else LAYOUTS[self.name]
+        read = TORCH_SETS[self.name].layout if self.name in TORCH_SETS else LAYOUTS[self.name]
         layout = read(directory, self.seed)
         tolerated = (len(layout.sites) - 1) // 3
         faulty = sites_at(self.place, layout.sites, tolerated if self.fault == LYING else 0)

@@ -8,6 +8,7 @@ from typing import Final
 
 from network_conformance import MOST_LOG_LOSS, MOST_LOST, MOST_REJECTED
 from network_conformance_members import PLACES, SETS
+from network_faults_further import FURTHER
 from network_faults_held_out import HELD_OUT
 from network_faults_members import HONEST, LYING, REVERSED, Case
 from network_faults_sites import TABLES
@@ -106,6 +107,10 @@ PARTS: Final = {
         Row("CNN", IMAGE_SEEDS, LYING, ("median",), rejected=2),
     ),
     "image-faults": tuple(Row("CNN", IMAGE_SEEDS, fault, PLACES) for fault in (*_MISTAKES, "false size")),
+    "further": (
+        *(Row(name, IMAGE_SEEDS, lost=2, rejected=4, unweighted=4) for name in FURTHER),
+        *(Row(name, IMAGE_SEEDS, REVERSED, lost=5) for name in FURTHER),
+    ),
     "held-out": (
         *(Row(name, IMAGE_SEEDS, lost=2, rejected=4, unweighted=4) for name in HELD_OUT),
         *(Row(name, IMAGE_SEEDS, REVERSED, lost=5) for name in HELD_OUT),
