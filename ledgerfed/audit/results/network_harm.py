@@ -13,7 +13,6 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -21,7 +20,7 @@ from typing import Final
 from ledgerfed.consensus.vector.doubts import CLIMBED
 from ledgerfed.consensus.vector.findings import SET_ASIDE
 from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT
-from ledgerfed.consensus.vector.plain.harm import LAST_SCORE
+from ledgerfed.consensus.vector.plain.harm import HARMLESS, LAST_SCORE
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE, lower_median
 
@@ -81,14 +80,14 @@ def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> 
         if len(against) >= FEWEST and (2 * recently >= RECENT or 4 * len(against) >= len(history)):
             verdicts = list(against.values())
             harm = max(0, *map(_harm, verdicts)) / ONE
-            rounds = f"in {len(against)} of its {len(history)} rounds (last in round {max(against)})"
+            rounds = f"in {len(against)} of its last {len(history)} rounds (up to round {max(against)})"
             text = _in_words(name(index), harm, verdicts, rounds)
             warnings.append(HarmWarning(index, harm, tuple(against), text))
     return tuple(sorted(warnings, key=lambda warning: -warning.harm))
 
 
 def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
-    """Yield what to check if the largest member does harm below the limit, or a plain loss left it out."""
+    """Yield what to check if the largest member does harm below the limit, or any by a plain loss."""
     for verdict in _largest(manifests[-1:]):
         measures = dict(verdict.measures)
         if measures.get(HARM, 0) > NOTICEABLE and not measures[HARMFUL]:
@@ -97,15 +96,17 @@ def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) 
                 f"{measures[HARM] / ONE:.1%}, below the limit of {LIMIT / ONE:.0%}. Its data may just "
                 "differ, but wrong labels can look the same; a cross-site evaluation tests for reversed ones"
             )
-    left_out: Counter[int] = Counter()
+    disagreed: dict[int, list[Verdict]] = {}
     for verdict in _largest(manifests):
         measures = dict(verdict.measures)
-        if HARM not in measures and (verdict.reason in STATISTICAL or SET_ASIDE in measures):
-            left_out[verdict.index] += 1
-    for index, count in left_out.items():
+        is_left_out = verdict.reason in STATISTICAL or SET_ASIDE in measures
+        if HARM not in measures and (is_left_out or measures.get(LAST_SCORE, 0) < HARMLESS):
+            disagreed.setdefault(verdict.index, []).append(verdict)
+    for index, verdicts in disagreed.items():
+        weighted = sum(verdict.weight > 0 for verdict in verdicts)
         yield (
-            f"{name(index)} is the largest member, and disagreed with the others: the model lacks {count} of "
-            f"its updates. Check its labels. {_FOR_ANOTHER_RATE}"
+            f"{name(index)} is the largest member, and disagreed with the others in {len(verdicts)} of its "
+            f"updates, of which {weighted} entered the model. Check its labels. {_FOR_ANOTHER_RATE}"
         )
 
 

@@ -74,11 +74,12 @@ def test_the_largest_site_with_another_event_rate_counts_as_under_fedavg():
     assert (found.aborted, found.honest) == (0, 0)
 
 
-def test_a_note_names_that_site_and_says_what_to_check():
-    notes = lf.simulate_network(UnlikeRates().clients()[0], 3).notes
+def test_only_with_a_plain_loss_a_note_names_that_site_and_both_remedies():
+    assert not any("labels" in note for note in lf.simulate_network(UnlikeRates().clients()[0], 3).notes)
+    notes = lf.simulate_network(UnlikeRates().clients()[0], 3, scoring_loss="plain").notes
     (note,) = (one for one in notes if "disagreed" in one)
-    assert note.startswith("'0' was admitted in 3 rounds although its update disagreed with the others.")
-    assert "Check its labels" in note
+    assert note.startswith("'0' is the largest member, and disagreed with the others in 3 of its updates")
+    assert all(words in note for words in ("Check its labels", "scoring_metrics", "--exempt NAME"))
 
 
 def test_under_rules_8_that_site_is_still_damped():
