@@ -61,6 +61,7 @@ def measures(outcome, index):
     return dict(outcome.verdicts[index].measures)
 
 
+@pytest.mark.threat("W1")
 @pytest.mark.parametrize("count", [3, 4, 7])
 def test_the_largest_site_with_wrong_labels_is_rejected_named_and_ends_with_the_lowest_reputation(count):
     with pytest.warns(UserWarning, match="'0' raised the other members' loss .* Check its labels") as said:
@@ -167,6 +168,7 @@ def test_a_harmful_member_does_not_clear_its_record_by_staying_away():
     assert rejected(play_with(run, {})) == [0]
 
 
+@pytest.mark.threat("W5")
 @pytest.mark.parametrize(("count", "liars"), [(3, [1]), (4, [1]), (7, [1, 2])])
 def test_byzantine_validators_alone_reject_nothing(count, liars):
     outcome = play_with(refitted_run(sites(count)), {0: 1}, said_by=liars)

@@ -12,8 +12,8 @@ The model is one vector in shards (ADR 72).
 3. With `gossip_steps`, it averages with its neighbours in between (`clients/gossip.py`, `gossip.py`).
 4. The difference is compressed into shards, which stay secret until the reveal. A late one waits for the next
    round (`clients/task.py`, `clients/vectors.py`, `consensus/aggregation/differences.py`, `training.py`).
-5. Validators pull the shards, and evaluate each update. Members' usual times say how long to wait
-   (`node/rounds/shards.py`, `scoring.py`, `node/rounds/pacing.py`).
+5. Validators pull the shards, and score some updates. Members' usual times say how long to wait
+   (`node/rounds/shards.py`, `scoring.py`, `clients/harm_scores.py`, `node/rounds/pacing.py`).
 6. Each validator finds which updates bring something new, and applies the gates, the rule and the server
    optimiser, shard by shard (`consensus/vector/decision.py`, `consensus/aggregation/vectors.py`,
    `consensus/aggregation/optimizers.py`).
