@@ -84,6 +84,14 @@ def test_members_find_what_the_simulation_finds_and_their_studies_stay_as_they_a
     assert take_part(sites, "north")["verdicts"] == dict.fromkeys(NAMES, "agrees")
 
 
+def test_a_member_that_has_not_learnt_its_own_rows_is_no_evidence_at_any_site(sites):
+    take_part(sites, "south", fault="climbs")
+    result = take_part(sites, "north")
+    assert result["agreements"]["south"]["north"] < -0.5 < 0.5 < result["agreements"]["north"]["south"]
+    assert (result["verdicts"], result["warnings"]) == (dict.fromkeys(NAMES, "not judged"), [])
+    assert "does not clearly beat a constant" in result["notes"][1]
+
+
 def test_nothing_leaves_without_consent(sites):
     before = contents(sites.root)
     ended = cross_site(sites, "south", *client("south"))

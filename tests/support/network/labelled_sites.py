@@ -8,7 +8,7 @@ SLOPES = np.array([2.0, -1.5, 1.0])
 
 
 class Site:
-    """A client with a `fault`: reversed, one class, no metric, percent, fit fails or evaluate fails."""
+    """A client with a `fault`: reversed, one class, no metric, percent, climbs, fit or evaluate fails."""
 
     def __init__(self, seed=0, fault="", rows=400, intercept=0.0):
         rng = np.random.default_rng(seed)
@@ -26,6 +26,8 @@ class Site:
             raise ValueError("patient P023 has no label")
         self.starts.append(parameters[0].copy())
         errors = 1 / (1 + np.exp(-self.x @ parameters[0])) - self.y
+        if self.fault == "climbs":
+            errors = -errors
         self.weights[:] = parameters[0] - errors @ self.x / len(self.y)
         return [self.weights], len(self.y), {}
 

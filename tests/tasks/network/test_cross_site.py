@@ -10,6 +10,7 @@ from support.network.labelled_sites import PersonalSite, Site
 
 import ledgerfed as lf
 from ledgerfed.tasks.network.cross_site.local import Score
+from ledgerfed.tasks.network.cross_site.result import summarize
 from ledgerfed.tasks.network.cross_site.verdicts import judge_sites
 
 GUIDES = Path(__file__).parents[3] / "docs" / "how-to"
@@ -22,6 +23,24 @@ def evaluate(*faults):
         result = lf.cross_site_evaluation(sites)
     assert {*result.warnings, *result.notes} <= {str(warning.message) for warning in heard}
     return result
+
+
+class Regression:
+    """Fits a target around 30 by least squares; with a `stuck` slope and intercept, it returns those."""
+
+    def __init__(self, seed, unit=1.0, stuck=None):
+        self.x, noise = np.random.default_rng(seed).normal(size=(2, 400))
+        self.y, self.stuck = unit * (30 + 3 * self.x + 3 * noise), stuck
+
+    def get_parameters(self, config):
+        return [np.zeros(2)]
+
+    def fit(self, parameters, config):
+        return [np.array(self.stuck or np.polyfit(self.x, self.y, 1), float)], len(self.y), {}
+
+    def evaluate(self, parameters, config):
+        outputs = np.polyval(parameters[0], self.x)
+        return np.mean((outputs - self.y) ** 2), len(self.y), lf.scoring_metrics(outputs, self.y)
 
 
 def programs_of(page):
@@ -81,6 +100,50 @@ def test_a_verdict_needs_two_standard_errors(thousandths, verdict):
     assert judge_sites(matrix) == {"a": verdict, "b": "not judged", "c": "not judged"}
 
 
+@pytest.mark.parametrize("stuck", [(-1, 5), (3, 5), (6.5, 30)], ids=["artefact", "low mean", "too steep"])
+def test_a_site_that_has_not_learnt_its_own_rows_is_not_judged(stuck):
+    with pytest.warns(UserWarning, match="'2' could not be judged: .* beat a constant .*; standardise"):
+        result = lf.cross_site_evaluation([Regression(0), Regression(1), Regression(2, stuck=stuck)])
+    assert ([*result.verdicts.values()], result.warnings) == (["agrees", "agrees", "not judged"], ())
+
+
+@pytest.mark.parametrize("thousandths", [-600, 600])
+def test_sites_with_an_unclear_agreement_of_their_own_are_no_evidence(thousandths):
+    matrix = {site: dict.fromkeys("abc", Score(thousandths, 400)) | {site: Score(99, 400)} for site in "abc"}
+    matrix["a"]["a"] = Score(600, 400)
+    result = summarize(matrix, without_model={}, failures={})
+    assert ({*result.verdicts.values()}, result.warnings) == ({"not judged"}, ())
+
+
+@pytest.mark.parametrize("unit", [0.01, 100])
+@pytest.mark.parametrize("verdicts", [["disagrees", "agrees", "agrees"], ["disputed", "disputed"]])
+def test_a_target_in_another_unit_is_named(unit, verdicts):
+    with pytest.warns(UserWarning, match="has another scale than"):
+        result = lf.cross_site_evaluation([Regression(0, unit), *map(Regression, range(1, len(verdicts)))])
+    assert [*result.verdicts.values()] == verdicts
+
+
+@pytest.mark.slow
+@pytest.mark.torch
+@pytest.mark.parametrize(
+    ("target", "said"),
+    [
+        (lambda x: (x > 99).long(), "only one class or value"),
+        (lambda x: 0 * x + 36.6, "only one class or value"),
+        (lambda x: x + 36.6, "does not clearly beat a constant"),
+    ],
+)
+def test_a_torch_client_is_told_why_it_is_not_judged(target, said):
+    import torch
+
+    torch.manual_seed(0)
+    clients = [lf.TorchClient(torch.nn.Linear(1, 1), (x, target(x))) for x in torch.randn(2, 400, 1)]
+    with warnings.catch_warnings(action="ignore"):
+        result = lf.cross_site_evaluation(clients)
+    assert said in result.notes[0]
+    assert ({*result.verdicts.values()}, result.warnings) == ({"not judged"}, ())
+
+
 def test_clients_without_the_metric_get_one_line_with_the_call_and_nobody_passes():
     result = evaluate("no metric", "no metric", "no metric")
     assert {*result.verdicts.values()} == {"not judged"}
@@ -94,7 +157,7 @@ def test_clients_without_the_metric_get_one_line_with_the_call_and_nobody_passes
         ("fit fails", "'c' could not be judged: the client's fit raised ValueError"),
         ("evaluate fails", "missing at 'c': the client's evaluate raised ValueError"),
         ("percent", "the agreement 61, which is no correlation"),
-        ("one class", "do not vary"),
+        ("one class", "only one class or value"),
     ],
 )
 def test_a_site_that_fails_is_named_and_the_others_are_judged(fault, said):

@@ -190,7 +190,7 @@ class TorchClient:
         """Return the mean loss, the number of examples and, for classes, the `accuracy`.
 
         With `scoring` in the config, it adds the `refitted_loss` if offsets can be fitted under its loss.
-        With `cross_site`, it evaluates up to 500 rows, training rows included, and gives their `agreement`.
+        With `cross_site`, it evaluates up to 500 rows, training rows included, and adds their `agreement`.
         """
         self.set_parameters(parameters)
         self.module.eval()
@@ -240,7 +240,8 @@ class TorchClient:
                 sample.add(outputs, y, rows)
                 total += float(self._own_loss(outputs, y)) * len(rows)
                 examples += len(rows)
-            return total / max(examples, 1), examples, self._score(sample, AGREEMENT)
+            metrics = self._score(sample, AGREEMENT) | self._score(sample, REFITTED_LOSS)
+        return total / max(examples, 1), examples, metrics
 
     def _cross_site_batches(self) -> Iterator[tuple[Any, list[int]]]:
         """Yield batches, each with those of its rows that are drawn from all the member's data."""

@@ -1,6 +1,6 @@
 """Cross-site evaluation: before any round, each site's own model is evaluated at every other site.
 
-1. A site trains alone from the first model, and scores the others' models on its rows (`local.py`).
+1. A site trains alone from the first model, and scores every site's model on its rows (`local.py`).
 2. The scores give each site a verdict, and warnings (`verdicts.py`, `result.py`). No round depends on them.
 
 `simulation.py` does both on one machine. A member of a consortium does its part (`member.py`) through a

@@ -50,7 +50,7 @@ class ScoredModel(Record):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SiteReport(Document):
-    """The SHA-256 of the `author`'s own `model`, and its `scores` of the others' models."""
+    """The SHA-256 of the `author`'s own `model`, and its `scores` of that and the others' models."""
 
     CONSTANTS: ClassVar = {"kind": "cross-site report"}
     proposal: Hash

@@ -101,21 +101,19 @@ class CrossSiteMember:
         self._failures: dict[str, str] = {}
 
     def contribute(self, site: Site, consent: Callable[[list[str]], None], *, again: bool = False) -> None:
-        """Write what the folder lacks of this site: its model, and its scores of the others' models.
+        """Write what the folder lacks of this site: its model, and its scores of all models.
 
         `consent` gets the lines that say what would leave the site, and raises unless the operator agrees.
         Raises:
             ConflictError: the site's policy is against the study.
             LedgerFedError: the first model is not in the folder, or the client cannot be loaded or trained.
         """
-        others, _ = self._read_reports()
-        own = others.pop(self._name, None)
-        if again:
-            own = None
-        elif own is not None:
+        unscored, _ = self._read_reports()
+        own = None if again else unscored.get(self._name)
+        if own is not None:
             site.tell("note", "your earlier model and scores stay; after a correction, add --again")
-            others = {name: report for name, report in others.items() if _needs_score(own, report)}
-            if not others:
+            unscored = {name: report for name, report in unscored.items() if _needs_score(own, report)}
+            if not unscored:
                 return
         site = self._task.newcomer(site, self._settings)
         self._task.require_suitable(site, self._record.name, self._basis)
@@ -128,9 +126,8 @@ class CrossSiteMember:
                 model = train_alone(learner, first, "training alone", lambda text: site.tell("fit", text))
                 if (scratch / PERSONAL).exists():
                     raise ConfigurationError(HAS_PERSONAL_LAYERS)
-                own = self._share_model(site, model)
-            if others:
-                self._share_scores(site, own, self._score_models(site, learner, others, scratch))
+                own = unscored[self._name] = self._share_model(site, model)
+            self._share_scores(site, own, self._score_models(site, learner, unscored, scratch))
 
     def state(self) -> FolderState:
         """Return what the folder's authentic files say."""
@@ -138,7 +135,7 @@ class CrossSiteMember:
         matrix: dict[str, dict[str, Score]] = {name: {} for name in self._members.values()}
         awaited = {*without_model}
         for name, report in reports.items():
-            for other in (other for other in reports if other != name):
+            for other in reports:
                 if (score := reports[other].score_of(report.model)) is None:
                     awaited.add(other)
                 else:
@@ -177,7 +174,10 @@ class CrossSiteMember:
             )
         if shares_model and self._is_proposer:
             yield "- the study's first weights"
-        yield "- how each other site's model agrees with your labels, and on how many rows, without noise"
+        yield (
+            "- how each model, yours included, agrees with and fits your labels, and on how many rows, "
+            "without noise; or that all your labels are the same"
+        )
         partners = ", ".join(name for name in self._members.values() if name != self._name)
         yield f"Let only {partners} read that folder. They keep what they read, even if they then decline."
 

@@ -7,10 +7,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.display.text import in_columns, visible
-from ledgerfed.tasks.network.cross_site.local import Gap
+from ledgerfed.tasks.network.cross_site.local import FAR_NULL_LOSSES, Gap, Score
 from ledgerfed.tasks.network.cross_site.verdicts import (
     Scores,
     SiteVerdict,
+    find_unlike_scales,
+    has_learnt,
+    judge_scales,
     judge_sites,
     negative_scores,
     pooled_agreement,
@@ -22,8 +25,9 @@ if TYPE_CHECKING:
 
 _WHAT_TO_CHECK: Final = "coding of labels, order of classes and order of inputs"
 _GAPS: Final = {
-    Gap.NO_METRIC: "evaluate returns no metric 'agreement'; add lf.scoring_metrics(outputs, targets) to it",
-    Gap.UNDEFINED: "the labels there, or the model's predictions, do not vary or are not finite",
+    Gap.NO_METRIC: "evaluate returns no metric 'agreement'; add lf.scoring_metrics(outputs, y, loss=loss)",
+    Gap.CONSTANT_LABELS: "the evaluated rows there have only one class or value; check the labels",
+    Gap.UNDEFINED: "the model's predictions do not vary, are not finite, or cannot be paired with the labels",
     Gap.FAILED: "the client failed there",
 }
 
@@ -77,26 +81,33 @@ class CrossSiteEvaluation:
 def summarize(
     matrix: Mapping[str, Scores], *, without_model: Mapping[str, str], failures: Mapping[str, str]
 ) -> CrossSiteEvaluation:
-    """Return the result for the scores of each site's model.
+    """Return the result for the scores of each site's model, its own score included.
 
     `without_model` says by site why it has none, and `failures` why its `evaluate` failed, if that is known.
     """
     measured = {
-        site: {other: score for other, score in scores.items() if score.gap is None}
+        site: {other: score for other, score in scores.items() if other != site and score.gap is None}
         for site, scores in matrix.items()
     }
-    verdicts = judge_sites(measured)
+    learnt = {site for site, scores in matrix.items() if site in scores and has_learnt(scores[site])}
+    evidence = {
+        site: {other: score for other, score in scores.items() if {site, other} <= learnt}
+        for site, scores in measured.items()
+    }
+    by_agreement, unlike = judge_sites(evidence), find_unlike_scales(evidence)
+    verdicts = by_agreement | judge_scales(unlike)
     unjudged: dict[str, list[str]] = {}
-    for site, scores in measured.items():
+    for site, scores in evidence.items():
         if verdicts[site] is SiteVerdict.NOT_JUDGED:
-            unjudged.setdefault(without_model.get(site) or _why_unjudged(scores), []).append(site)
+            why = without_model.get(site) or _why_unjudged(matrix[site].get(site), scores)
+            unjudged.setdefault(why, []).append(site)
     return CrossSiteEvaluation(
         agreements={
             site: {other: score.agreement for other, score in scores.items()}
             for site, scores in measured.items()
         },
         verdicts={site: verdict.value for site, verdict in verdicts.items()},
-        warnings=tuple(_warnings(measured, verdicts)),
+        warnings=(*_warnings(evidence, by_agreement), *_scale_warnings(unlike)),
         notes=(
             *_gap_notes(matrix, failures),
             *(f"{_listed(sites)} could not be judged: {why}" for why, sites in unjudged.items()),
@@ -126,6 +137,15 @@ def _warnings(matrix: Mapping[str, Scores], verdicts: Mapping[str, SiteVerdict])
             yield f"{finding}; check the {_WHAT_TO_CHECK} at {site!r}"
 
 
+def _scale_warnings(unlike: Mapping[str, list[str]]) -> Iterator[str]:
+    for site, opponents in unlike.items():
+        yield (
+            f"{site!r} has another scale than {_listed(opponents)} (one side's model has over "
+            f"{FAR_NULL_LOSSES:,} times a constant's loss at the other); compare the units of their targets "
+            "and inputs"
+        )
+
+
 def _gap_notes(matrix: Mapping[str, Scores], failures: Mapping[str, str]) -> Iterator[str]:
     evaluators: dict[str, set[str]] = {}
     for scores in matrix.values():
@@ -138,13 +158,18 @@ def _gap_notes(matrix: Mapping[str, Scores], failures: Mapping[str, str]) -> Ite
         yield f"scores are missing at {_listed(site for site in matrix if site in sites)}: {why}"
 
 
-def _why_unjudged(scores: Scores) -> str:
+def _why_unjudged(own: Score | None, scores: Scores) -> str:
+    if own is None or own.gap not in (None, Gap.UNDEFINED):
+        return "the site has no score of its own model"
+    if not has_learnt(own):
+        return (
+            "the site's model does not clearly beat a constant on its own rows; standardise inputs and a "
+            "regression's target alike at all sites, raise the epochs or the learning rate, or check the "
+            "labels"
+        )
     if not scores:
-        return "no other site has given a score"
-    return (
-        f"the scores are inconclusive ({_measurement(scores)}); check the site's inputs and labels, and that "
-        "its client learns alone"
-    )
+        return "no other site that has learnt its own rows has given a score"
+    return f"the scores are inconclusive ({_measurement(scores)}); check the site's inputs and labels"
 
 
 def _measurement(scores: Scores) -> str:

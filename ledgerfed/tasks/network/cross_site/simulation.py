@@ -81,7 +81,7 @@ def _evaluate_all(
         except FitError as error:
             without_model[site] = str(error)
             continue
-        for other in (other for other in learners if other != site):
+        for other in learners:
             tell(f"{heading}: evaluating at {other!r}")
             try:
                 matrix[site][other] = score_model(learners[other], model)

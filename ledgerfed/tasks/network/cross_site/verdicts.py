@@ -1,6 +1,8 @@
 """Judges each site by how its own model agrees with the other sites' labels.
 
 Rules:
+0. A site counts only if its model has learnt its own rows: the agreement there is clearly positive, and the
+   model beats a constant. Otherwise neither its model nor its scores are evidence.
 1. A site is outvoted if its model has a negative agreement at more than half of the sites that scored it.
 2. Agreements are pooled by rows. The result is clear if it is over two standard errors from 0; by chance, a
    correlation on n rows has the standard error 1 / sqrt(n).
@@ -9,6 +11,8 @@ Rules:
    site and its outvoted opponents are *disputed*.
 5. A site *agrees* if, without the scores of those that disagree, it is not outvoted and its result is clearly
    positive. Any other site is *not judged*.
+6. Two sites have unlike scales if either's model is far off at the other. A site that is unlike most others
+   *disagrees* or is *disputed*, as in rules 3 and 4, whatever its agreements.
 
 Internal: it may change in any release.
 """
@@ -37,8 +41,34 @@ class SiteVerdict(StrEnum):
     NOT_JUDGED = "not judged"
 
 
+def has_learnt(own: Score) -> bool:
+    """Return whether a site counts, from its score of its own model (rule 0)."""
+    is_clear = own.agreement * math.sqrt(own.rows) > STANDARD_ERRORS
+    return own.gap is None and is_clear and not own.fits_poorly
+
+
+def find_unlike_scales(matrix: Mapping[str, Scores]) -> dict[str, list[str]]:
+    """Return the sites whose scale is unlike that of most others, each with those others (rule 6)."""
+    far_off = [{site, other} for site in matrix for other, score in matrix[site].items() if score.is_far_off]
+    unlike = {}
+    for site, scores in matrix.items():
+        opponents = [other for other in scores if {site, other} in far_off]
+        if 2 * len(opponents) > len(scores):
+            unlike[site] = opponents
+    return unlike
+
+
+def judge_scales(unlike: Mapping[str, list[str]]) -> dict[str, SiteVerdict]:
+    """Return the verdicts of the sites that `find_unlike_scales` has returned."""
+    verdicts = {}
+    for site, opponents in unlike.items():
+        is_outnumbered = len(opponents - unlike.keys()) >= LEAST_OPPONENTS
+        verdicts[site] = SiteVerdict.DISAGREES if is_outnumbered else SiteVerdict.DISPUTED
+    return verdicts
+
+
 def judge_sites(matrix: Mapping[str, Scores]) -> dict[str, SiteVerdict]:
-    """Return each site's verdict, from the scores of its model; none of them is a gap."""
+    """Return each site's verdict by rules 1 to 5, from the other sites' scores that count."""
     outvoted = {site for site, scores in matrix.items() if _is_outvoted(scores)}
     contradicted = {site for site in outvoted if _z_score(matrix[site]) < -STANDARD_ERRORS}
     disagreeing, disputed = set[str](), set[str]()

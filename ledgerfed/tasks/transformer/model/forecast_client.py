@@ -100,8 +100,8 @@ class ForecastClient:
         metrics = {}
         if config.get("cross_site"):
             metrics = masked_agreement_metric(forecasts.numpy(), targets.numpy(), ~targets.isnan().numpy())
-        elif config.get("scoring"):
-            metrics = refit_metrics(_loss, [(forecasts, targets)], Link.VALUES)
+        if config.get("scoring"):
+            metrics |= refit_metrics(_loss, [(forecasts, targets)], Link.VALUES)
         return float(_loss(forecasts, targets)), len(origins), metrics
 
     def _load(self, parameters: Sequence[Singles]) -> None:

@@ -112,8 +112,8 @@ class RiskClient:
         rows, metrics = scored.cohort.rows(self._basis), {}
         if config.get("cross_site"):
             metrics = masked_agreement_metric(logits.sigmoid().numpy(), rows.events, rows.at_risk > 0)
-        elif config.get("scoring"):
-            metrics = refit_metrics(_loss, [(logits, _outcomes(rows))], Link.LABEL_LOGITS)
+        if config.get("scoring"):
+            metrics |= refit_metrics(_loss, [(logits, _outcomes(rows))], Link.LABEL_LOGITS)
         return float(_loss(logits, _outcomes(rows))), len(scored.cohort), metrics
 
     def _load(self, parameters: Sequence[Any]) -> None:
