@@ -67,7 +67,7 @@ def _about_vectors(config: FederationConfig) -> Iterator[str]:
             "it holds the change of the member's weights and its number of examples. Training examples can "
             "be reconstructed from such changes, above all with few examples and steps; no noise is added"
         )
-    yield "validators publish how each update scores on their own data"
+    yield "validators publish how some or all updates score on their own data"
     if config.training is not None and config.training.gossip_steps:
         yield "neighbours also see the member's model after each gossip step, which no audit covers"
 
@@ -136,7 +136,7 @@ def _of_vectors(config: FederationConfig) -> Iterator[str]:
     is_distilled = read_network_basis(config.basis).public is not None
     what = "predictions on the public data set" if is_distilled else "change of the model's values"
     yield f"no example, but this site's {what}, and its number of examples"
-    yield "if this site is on the committee, a score of each update, computed on its own data"
+    yield "if this site is on the committee, scores of some or all updates, computed on its own data"
 
 
 def _of_answers(config: FederationConfig) -> Iterator[str]:

@@ -17,13 +17,19 @@ def caveats(config: FederationConfig) -> tuple[str, ...]:
     if not config.is_unanimous:
         return ()
     seats = len(config.committee)
+    if config.training is not None:  # a network's updates are open, so no sum is meant to hide them
+        return (_no_tolerance(seats),)
     has_noise = config.privacy is not None and config.privacy.noise is not None
     return _no_tolerance(seats), _unhidden(config.min_updates if config.has_sums else seats, has_noise)
 
 
-def planned_caveats(members: int, *, has_noise: bool = False) -> tuple[str, ...]:
+def planned_caveats(members: int, *, has_noise: bool = False, of_network: bool = False) -> tuple[str, ...]:
     """Return the `caveats` of a federation that is yet to be founded, and may still lack its basis."""
-    return (_no_tolerance(members), _unhidden(members, has_noise)) if members < FEWEST_TOLERANT else ()
+    if members >= FEWEST_TOLERANT:
+        return ()
+    if of_network:
+        return (_no_tolerance(members),)
+    return _no_tolerance(members), _unhidden(members, has_noise)
 
 
 def _no_tolerance(seats: int) -> str:

@@ -108,7 +108,7 @@ def test_an_unlike_pair_trains_a_network_by_the_mean_and_never_stalls(rule):
     federation = lf.simulate_network(unlike_clients(2), rounds=25, rule=rule)
     assert [manifest.aggregation.rule for manifest in federation.manifests()] == ["mean"] * 25
     assert [*federation.verdicts()["weight"][-2:]] == pytest.approx([1 / 3, 2 / 3], abs=0.001)
-    assert told_once(federation.notes, 2)
+    assert [federation.notes.count(line) for line in planned_caveats(2)] == [1, 0]
 
 
 @pytest.mark.slow

@@ -7,7 +7,8 @@ import pytest
 from support.federations.consortium import on_paper
 from support.harness.node_processes import called
 
-from ledgerfed.membership.studies.genesis import configuration_of, planned_configuration
+from ledgerfed.membership.studies.genesis import configuration_for, configuration_of, planned_configuration
+from ledgerfed.protocol.small_federation import caveats, planned_caveats
 
 pytestmark = pytest.mark.slow
 TESTS = Path(__file__).parents[2]
@@ -42,6 +43,14 @@ def test_each_approval_signs_and_shows_a_size(sites):
     assert shares in sites.done("west", "study", "show", "net")
     record = sites.record("north", "net")
     assert configuration_of(record.possible_charter(record.invited)).training.sizes == (840, 60, 100, 0)
+
+
+def test_a_network_claims_neither_a_score_of_each_update_nor_a_hiding_sum(sites):
+    run(sites, "north", "propose net --purpose Try", "Refitting")
+    assert "scores of some or all updates" in sites.done("north", "study", "show", "net", "--json")
+    (caveat,) = caveats(configuration_for(sites.record("north", "net").proposal, 3))
+    assert caveat.startswith("no fault is tolerated")
+    assert planned_caveats(3, of_network=True) == (caveat,)
 
 
 def test_a_successors_loss_and_default_rule_follow_from_its_proposers_client(sites):
