@@ -9,13 +9,13 @@ import pytest
 from support.network.networks import TinyClient, probabilities, tiny_run
 
 import ledgerfed as lf
-from ledgerfed.audit.results.network_harm import harm_warnings, large_site_notes
+from ledgerfed.audit.results.network_harm import doubt_notes, harm_warnings
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network_basis import REFITTED, Training
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.tasks.network.clients.clients import ClientLearner
-from ledgerfed.tasks.network.clients.harm_scores import harm_score
+from ledgerfed.tasks.network.clients.harm_scores import Trial, harm_score
 from ledgerfed.tasks.network.clients.learner import Evaluated
 from ledgerfed.tasks.network.clients.task import NetworkTask
 
@@ -98,13 +98,13 @@ def test_rules_9_still_admit_that_site():
 
 
 def test_of_two_sites_neither_is_rejected_and_the_warning_says_so():
-    with pytest.warns(UserWarning, match="0 of these updates were rejected"):
+    with pytest.warns(UserWarning, match="0 of its updates were rejected"):
         fed = lf.simulate_network(sites(2, wrong=True), 6)
     assert not fed.verdicts().rejected.any()
 
 
 def test_an_exempt_site_keeps_its_weight_and_is_still_warned_of():
-    with pytest.warns(UserWarning, match="'0' raised .* 0 of these updates were rejected, and . entered"):
+    with pytest.warns(UserWarning, match="'0' raised .* 0 of its updates were rejected, and . entered"):
         fed = lf.simulate_network(sites(wrong=True), 6, exempt=[0])
     assert fed.verdicts().query("member == '0'").weight.min() > 0.2
 
@@ -182,9 +182,52 @@ def test_one_silent_validator_of_four_does_not_blind_the_gate():
 @pytest.mark.parametrize(("count", "expected"), [(2, []), (3, [2]), (4, [3]), (7, [4, 5, 6])])
 def test_if_all_are_harmful_the_worst_minority_is_rejected_and_no_round_aborts(count, expected):
     run = refitted_run([*map(Site, range(count))])
-    harms = {index: 0.09 + index / 100 for index in range(count)}
-    assert rejected(play_with(run, harms)) == expected
-    assert all(2 * len(rejected(play_with(run, harms))) < count for _ in range(12))
+    harms = {index: 0.14 + index / 400 for index in range(count)}
+    outcomes = [play_with(run, harms) for _ in range(14)]
+    assert rejected(outcomes[-1]) == expected
+    assert all(2 * len(rejected(outcome)) < count for outcome in outcomes)
+
+
+def test_harm_that_most_members_do_rejects_only_who_does_far_more_and_is_called_overfitting():
+    run = refitted_run(sites())
+    outcomes = [play_with(run, {0: 0.06, 1: 0.05, 2: 0.04, 3: 0.03, 4: 0.16}) for _ in range(8)]
+    assert {index for outcome in outcomes for index in rejected(outcome)} == {4}
+    assert "may overfit: set `patience`" in next(doubt_notes([run.last], str))
+
+
+@pytest.mark.parametrize(("first_harm", "expected"), [(0, [0, 1]), (-0.05, [])])
+def test_two_of_five_excuse_each_other_only_if_both_have_helped(first_harm, expected):
+    run = refitted_run(sites())
+    outcomes = [play_with(run, {0: harm, 1: harm}) for harm in [first_harm] + [0.06] * 4]
+    assert rejected(outcomes[-1]) == expected
+
+
+class Regression:
+    """A linear model of a percentage near 30, recorded in some `unit`."""
+
+    def __init__(self, seed, rows, unit=1):
+        rng = np.random.default_rng(seed)
+        self.x = np.c_[np.ones(rows), rng.normal(size=(rows, 2))]
+        self.y = unit * (self.x @ [30, 0.3, -0.3] + rng.normal(size=rows))
+
+    def get_parameters(self, config):
+        return [np.zeros(3, np.float32)]
+
+    def fit(self, parameters, config):
+        slope = self.x.T @ (self.x @ parameters[0] - self.y) / len(self.y)
+        return [parameters[0] - slope / 2], len(self.y), {}
+
+    def evaluate(self, parameters, config):
+        outputs = self.x @ parameters[0]
+        return np.mean((outputs - self.y) ** 2), len(self.y), lf.scoring_metrics(outputs, self.y)
+
+
+@pytest.mark.filterwarnings("ignore:.*V6")
+def test_a_largest_site_with_its_target_in_another_unit_is_rejected_and_named():
+    clients = [Regression(0, 600, unit=0.01), *(Regression(seed, 300) for seed in (1, 2, 3))]
+    with pytest.warns(UserWarning, match="'0' raised .* its target's unit"):
+        fed = lf.simulate_network(clients, 14)
+    assert fed.evaluate().loss[1:].max() < 1.5
 
 
 def test_a_restarted_validator_gives_the_same_scores_with_no_more_evaluations():
@@ -234,6 +277,7 @@ def test_a_warning_ends_some_rounds_after_the_harm():
         manifests.append(run.last)
     assert [warning.rounds for warning in harm_warnings(manifests[:4], str)] == [(1, 2, 3, 4)]
     assert "(up to round 6), by up to 4.0%" in harm_warnings(manifests[:24], str)[0].text
+    assert "among them its newest" in harm_warnings(manifests[:24], str)[0].text
     assert harm_warnings(manifests, str) == ()
 
 
@@ -241,7 +285,7 @@ def test_harm_below_the_limit_gets_a_note_if_it_is_the_largest_sites():
     run = refitted_run(sites())
     for _ in range(3):
         play_with(run, {0: 0.015, 1: 0.015})
-    (note,) = large_site_notes([run.last], str)
+    (note,) = doubt_notes([run.last], str)
     assert note.startswith("0 is the largest member, and raises the others' loss a little: by 0.9%")
 
 
@@ -253,6 +297,7 @@ def test_harm_below_the_limit_gets_a_note_if_it_is_the_largest_sites():
         pytest.param(0.01, 0.53, 0.42, 0.16, id="a pretrained first model"),
         pytest.param(900.0, 0.53, 0.42, 0.04, id="a target far from zero"),
         pytest.param(1.0, 0.53, np.nan, 0.12, id="no refitted loss"),
+        pytest.param(1.0, 2.42, 0.4, 0.08, id="an offset beyond any event rate"),
         pytest.param(1.0, 1e300, 1e300, 0.25, id="a huge loss"),
         pytest.param(1.0, np.inf, 0.4, 1.0, id="no finite loss"),
     ],
@@ -260,4 +305,19 @@ def test_harm_below_the_limit_gets_a_note_if_it_is_the_largest_sites():
 def test_harm_is_the_smaller_rise_over_the_share_and_the_first_loss(first, loss, refitted, harm):
     before = Evaluated(0.5, 10, {"refitted_loss": 0.4, "null_loss": 0.5})
     after = Evaluated(loss, 10, {"refitted_loss": refitted})
-    assert harm_score(Evaluated(first, 10, {}), before, after, 0.25) == round(-ONE * harm)
+    assert harm_score(Evaluated(first, 10, {}), before, after, Trial(None, 0.25, 1, 0)) == round(-ONE * harm)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "harm"),
+    [
+        pytest.param(0.2, 0.215, 0.0, id="a small pull at a good model"),
+        pytest.param(0.2, 0.23, 0.04, id="a large one"),
+        pytest.param(1.0, 1.015, 0.06, id="the small one at a useless model"),
+        pytest.param(1.05, 1.01, -0.01, id="undoing the first weights is no help"),
+        pytest.param(1.0, 0.96, -0.16, id="help"),
+    ],
+)
+def test_tolerance_and_help_follow_the_gain_over_the_null_loss(before, after, harm):
+    losses = [Evaluated(loss, 10, {"refitted_loss": loss, "null_loss": 1.0}) for loss in (1.0, before, after)]
+    assert harm_score(*losses, Trial(None, share=0.25, clipping=1, tolerance=0.1)) == round(-ONE * harm)

@@ -19,10 +19,10 @@ from ledgerfed.audit.results.network_harm import (
     PLAIN_LOSS,
     RECENT,
     HarmWarning,
+    doubt_notes,
     harm_warnings,
-    large_site_notes,
 )
-from ledgerfed.consensus.vector.harm import HARM, HARMFUL
+from ledgerfed.consensus.vector.harm import BACKGROUND, HARM, HARMFUL
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
@@ -148,7 +148,8 @@ def harm_in_words(verdict: Verdict) -> str | None:
     mean = f"the running mean of its harm is {measures[HARM] / ONE:.1%}"
     if verdict.admitted:
         return f"was admitted although its recent updates raised the others' loss: {mean}"
-    return f"raised the others' loss with its recent updates; {mean}, and must fall to 0"
+    goal = f"{measures[BACKGROUND] / ONE:.1%}" if measures.get(BACKGROUND) else "0"
+    return f"raised the others' loss with its recent updates; {mean}, and must fall to {goal}"
 
 
 def gaps_in_checks(
@@ -160,7 +161,7 @@ def gaps_in_checks(
     training = config.training or Training()
     yield from ended_warnings(config, manifests, name)
     if _chooses_loss(config):
-        yield from large_site_notes(manifests, name)
+        yield from doubt_notes(manifests, name)
     if rules_of(config).spares_major_sites:
         for index, share in _major_shares(manifests[-WATCHED_ROUNDS:]).items():
             yield (

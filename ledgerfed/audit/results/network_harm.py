@@ -19,8 +19,9 @@ from typing import Final
 
 from ledgerfed.consensus.vector.doubts import CLIMBED
 from ledgerfed.consensus.vector.findings import SET_ASIDE
-from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT
+from ledgerfed.consensus.vector.harm import BACKGROUND, HARM, HARMFUL, LIMIT
 from ledgerfed.consensus.vector.plain.harm import HARMLESS, LAST_SCORE
+from ledgerfed.limits import some_of
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE, lower_median
 
@@ -37,8 +38,8 @@ PLAIN_LOSS: Final = (
     f"better check, let each client's `evaluate` return {REFITTING_CALL} among its metrics"
 )
 _CHECK: Final = (
-    "Check its labels and the order of its classes, the scaling of its inputs, its learning rate, and that "
-    "its `fit` starts from the parameters that it gets"
+    "Check its labels or its target's unit, the scaling of its inputs and its learning rate; a client of its "
+    "own must keep the order of classes, and train from the parameters that it gets"
 )
 _EXEMPTION: Final = "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)"
 _FOR_ANOTHER_RATE: Final = (
@@ -81,19 +82,32 @@ def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> 
             verdicts = list(against.values())
             harm = max(0, *map(_harm, verdicts)) / ONE
             rounds = f"in {len(against)} of its last {len(history)} rounds (up to round {max(against)})"
-            text = _in_words(name(index), harm, verdicts, rounds)
+            fate = _fate([verdict for _, verdict in history])
+            text = _in_words(name(index), harm, verdicts, rounds, fate)
             warnings.append(HarmWarning(index, harm, tuple(against), text))
     return tuple(sorted(warnings, key=lambda warning: -warning.harm))
 
 
-def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
+def doubt_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
+    """Yield the signs of harm that are too little for a warning, or point to no single member."""
+    newest = [dict(verdict.measures) for manifest in manifests[-1:] for verdict in manifest.verdicts]
+    if any(measures.get(BACKGROUND, 0) > 2 * LIMIT for measures in newest):
+        harming = [name(index) for index, measures in enumerate(newest) if measures.get(HARM, 0) > LIMIT]
+        yield (
+            f"several members raise the others' loss ({some_of(harming)}), so the gate allows more harm. The "
+            "model may overfit: set `patience`, or lower the learning rate. Otherwise check their labels"
+        )
+    yield from _large_site_notes(manifests, name)
+
+
+def _large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
     """Yield what to check if the largest member does harm below the limit, or any by a plain loss."""
     for verdict in _largest(manifests[-1:]):
         measures = dict(verdict.measures)
-        if measures.get(HARM, 0) > NOTICEABLE and not measures[HARMFUL]:
+        if measures.get(HARM, 0) > measures.get(BACKGROUND, 0) + NOTICEABLE and not measures[HARMFUL]:
             yield (
                 f"{name(verdict.index)} is the largest member, and raises the others' loss a little: by "
-                f"{measures[HARM] / ONE:.1%}, below the limit of {LIMIT / ONE:.0%}. Its data may just "
+                f"{measures[HARM] / ONE:.1%}, too little for a rejection. Its data may just "
                 "differ, but wrong labels can look the same; a cross-site evaluation tests for reversed ones"
             )
     disagreed: dict[int, list[Verdict]] = {}
@@ -111,13 +125,13 @@ def large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) 
 
 
 def simulation_notes(manifests: Sequence[Manifest], names: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Return the texts of the warnings, and the notes on the largest member."""
+    """Return the texts of the warnings, and the `doubt_notes`."""
 
     def name(index: int) -> str:
         return repr(names[index])
 
     warnings = [warning.text for warning in harm_warnings(manifests, name)]
-    return warnings, list(large_site_notes(manifests, name))
+    return warnings, list(doubt_notes(manifests, name))
 
 
 def _largest(manifests: Sequence[Manifest]) -> Iterator[Verdict]:
@@ -151,10 +165,14 @@ def _harm(verdict: Verdict) -> int:
     return -score * ONE // max(1, ONE - abs(score))
 
 
-def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str) -> str:
-    rejected = sum(not verdict.admitted for verdict in against)
-    weighted = sum(verdict.weight > 0 for verdict in against)
-    fate = f"{rejected} of these updates were rejected, and {weighted} entered the model"
+def _fate(verdicts: Sequence[Verdict]) -> str:
+    rejected = sum(not verdict.admitted for verdict in verdicts)
+    weighted = sum(verdict.weight > 0 for verdict in verdicts)
+    newest = ", among them its newest" if verdicts[-1].weight else ""
+    return f"{rejected} of its updates were rejected, and {weighted} entered the model{newest}"
+
+
+def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str, fate: str) -> str:
     if 2 * sum(map(_is_harmful, against)) < len(against):
         clipping = lower_median([dict(verdict.measures)["clipping"] for verdict in against])
         return (
@@ -163,7 +181,8 @@ def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str) -
         )
     if 2 * sum(verdict.reason is Reason.REVERSED for verdict in against) > len(against) or not harm:
         finding = f"{name} sent updates that point against the others' {rounds}, with a harm of {harm:.1%}"
-    elif HARM in dict(against[-1].measures):
+        return f"{finding}; {fate}. {_CHECK}. A fault at a larger member can cause this too"
+    if HARM in dict(against[-1].measures):
         finding = (
             f"{name} raised the other members' loss {rounds}, by up to {harm:.1%} of the first model's loss "
             f"for a whole update (the limit is {LIMIT / ONE:.0%})"
@@ -171,7 +190,7 @@ def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str) -
     else:
         finding = f"{name} left the other members' loss up to {harm:.0%} above an ordinary update's {rounds}"
     text = f"{finding}; {fate}. {_CHECK}"
-    if not rejected:
+    if all(verdict.admitted for verdict in against):
         return f"{text}. It may also hold data that no other member has"
     if HARM in dict(against[-1].measures):
         return f"{text}. If its data just differ, the members can {_EXEMPTION}"

@@ -6,7 +6,7 @@ Rules:
   weight. If it is admitted, it has the quality 0; from rules 8 its author's reputation stays as it is;
 - V7 and V8 judge the updates (`consensus.vector.harm`). For a plain loss they are those of
   `consensus.vector.plain`;
-- the admitted updates must hold more than half of the influence. `consensus.vector.weights` weighs them;
+- the admitted updates hold more than half of the influence. `consensus.vector.weights` weighs them;
 - a new update with a credible claim (`consensus.vector.sizes`) has full quality: a member that is unlike the
   others may get less weight, but no bad name.
 
@@ -61,7 +61,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     result = _findings(given, seen, scorer_weights)
     found, apart, influence = result.verdicts, result.unlike, usual.influence
     admitted = [c for c in passed if found[c.index].admitted]
-    if 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values()):
+    are_outweighed = 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values())
+    if are_outweighed and not given.rules.needs_harm:  # later gates reject only a minority
         why = "the admitted updates hold no more than half of the influence"
         raise _aborted(why, [found.get(v.index, v) for v in verdicts])
     voters = [c for c in admitted if influence[c.index] and c.index not in result.aside]

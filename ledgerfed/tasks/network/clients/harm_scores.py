@@ -4,14 +4,18 @@ A plain loss rises when a member has another event rate, as it does when a membe
 with a refitted offset for each output rises only for the second. Rules:
 1. All validators score the first SCORED updates of the round's lot (`consensus.vector.lot`).
 2. A validator evaluates the round's model, and that model with each clipped update at its FedAvg share,
-   up to LARGEST_SHARE. A harmful member's is not clipped: as the others converge, clipping would shrink it
-   until it seemed mended.
-3. The rise is the smaller of those of the plain and of the refitted loss. A client without the second has
-   only the first.
-4. The harm is the rise over the share, and over the loss of the first model. The score is minus the harm.
-   That loss counts as one to MOST_NULL_LOSSES null losses. Otherwise a pretrained model would make the gate
-   too strict, and a target far from zero would make it blind.
-5. A validator that has joined or restarted evaluates the first model in place of one update.
+   up to LARGEST_SHARE.
+3. The **unit** is the first model's loss, taken as one to MOST_NULL_LOSSES null losses. Otherwise a
+   pretrained model would make the gate too strict, and a target far from zero would make it blind.
+4. The rise is the smaller of those of the plain and of the refitted loss, over the share. Offsets make up
+   for at most MOST_REFITTED units: more is no other event rate, but an error such as another unit.
+5. If the author has helped before, the share TOLERANCE of the model's gain over the null loss is taken off a
+   rise: a site with other inputs first improves the model, and then pulls it its own way. No fall counts as
+   help unless it ends below the null loss, since wrong labels also undo the noise of the first weights.
+6. The harm is what remains, in units. The score is minus the harm.
+7. A harmful member's update gets neither clipping nor tolerance. Both grow as the model converges without
+   it, so it would seem mended.
+8. A validator that has joined or restarted evaluates the first model in place of one update.
 
 Internal: it may change in any release.
 """
@@ -25,7 +29,7 @@ from typing import Final
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.round_input import Candidate, last_measures
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.harm import HARMFUL
+from ledgerfed.consensus.vector.harm import HARMFUL, HELPED, LEAST
 from ledgerfed.consensus.vector.lot import by_lot
 from ledgerfed.consensus.vector.sizes import exempt, ordinary_size, overclaims
 from ledgerfed.consensus.vector.survey import Survey
@@ -38,6 +42,8 @@ LARGEST_SHARE: Final = 1 / 3
 """The rise grows with the square of a long step, which would count against an honest giant."""
 MOST_NULL_LOSSES: Final = 4
 """An untrained model of ten classes has 3.3 at a validator that holds two of them."""
+MOST_REFITTED: Final = 2
+TOLERANCE: Final = 0.1
 LARGEST_HARM: Final = 0.25
 """Honest scores then lie within the distance that costs a validator no reputation."""
 
@@ -51,11 +57,12 @@ class FirstModel:
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """An update that is due for a score, with its `share` of the examples and its `clipping`."""
+    """An update that is due for a score, with its `share` of the examples, `clipping` and `tolerance`."""
 
     candidate: Candidate
     share: float
     clipping: float
+    tolerance: float
 
 
 def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
@@ -72,23 +79,37 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
     pulls = {index: sizes[index] * clips[index] * isqrt(c.square) for index, c in candidates.items()}
     trials = []
     for index in by_lot(given, pulls)[:SCORED]:
-        is_harmful = last_measures(given, index).get(HARMFUL) and index not in exempt(given)
+        record = last_measures(given, index)
+        is_harmful = record.get(HARMFUL) and index not in exempt(given)
         share = min(LARGEST_SHARE, sizes[index] / sum(sizes.values()))
-        trials.append(Trial(candidates[index], share, clipping=1.0 if is_harmful else clips[index] / ONE))
+        if is_harmful:  # rule 7
+            trials.append(Trial(candidates[index], share, clipping=1.0, tolerance=0.0))
+        else:
+            tolerance = TOLERANCE if record.get(HELPED) else 0.0
+            trials.append(Trial(candidates[index], share, clipping=clips[index] / ONE, tolerance=tolerance))
     return trials
 
 
-def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, share: float) -> int:
-    """Return the Q16 score of an update from the losses without and with its `share` (rules 3 and 4)."""
+def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, trial: Trial) -> int:
+    """Return the Q16 score of an update from the losses without and with it (rules 3 to 6)."""
     if not isfinite(after.loss):
         return -ONE
-    rise = after.loss - before.loss
-    refitted_rise = after.metrics.get(REFITTED_LOSS, nan) - before.metrics.get(REFITTED_LOSS, nan)
-    if isfinite(refitted_rise):
-        rise = min(rise, refitted_rise)
     unit = abs(first.loss) or abs(before.loss) or abs(after.loss)
     null_loss = before.metrics.get(NULL_LOSS, 0.0)
-    if isfinite(null_loss) and null_loss > 0:
+    has_null_loss = isfinite(null_loss) and null_loss > 0
+    if has_null_loss:
         unit = min(max(unit, null_loss), MOST_NULL_LOSSES * null_loss)
-    harm = rise / unit / share if rise else 0.0
+    refitted_before, refitted_after = _refitted_loss(before, unit), _refitted_loss(after, unit)
+    rise = min(after.loss - before.loss, refitted_after - refitted_before) / trial.share
+    if has_null_loss and rise > 0:
+        rise = max(0.0, rise - trial.tolerance * max(0.0, null_loss - refitted_before))
+    harm = rise / unit if rise else 0.0
+    if has_null_loss and refitted_after >= null_loss:
+        harm = max(harm, LEAST / ONE)
     return round(-ONE * max(-LARGEST_HARM, min(LARGEST_HARM, harm)))
+
+
+def _refitted_loss(evaluated: Evaluated, unit: float) -> float:
+    """Return the refitted loss as far as it counts; for a client without one, the plain loss."""
+    refitted = evaluated.metrics.get(REFITTED_LOSS, nan)
+    return max(refitted, evaluated.loss - MOST_REFITTED * unit) if isfinite(refitted) else evaluated.loss

@@ -171,7 +171,7 @@ class NetworkTask:
         scores = {}
         for trial in trials:
             after = self._evaluate_update(given, base, trial.candidate, trial.share * trial.clipping)
-            scores[trial.candidate.index] = harm_score(first, before, after, trial.share)
+            scores[trial.candidate.index] = harm_score(first, before, after, trial)
         return scores
 
     def _compared(

@@ -208,10 +208,10 @@ def _simulated(
     if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     notes += (*members.finish(), *draw_notes(run.config, len(named)))
-    warnings, on_largest = simulation_notes(played.decided, named)
+    warnings, doubts = simulation_notes(played.decided, named)
     notes += tuple(warnings)
     warn(notes)
-    notes += tuple(on_largest)
+    notes += tuple(doubts)
     notes += tuple(_rejections(named, played, is_told=lambda verdict: verdict.reason in STATISTICAL))
     notes += lighter_updates(played.decided, lambda index: repr(named[index]))
     notes += (*finish_notes(played.finish), *stopped, *members.notes, *class_notes(learners))

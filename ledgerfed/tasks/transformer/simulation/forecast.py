@@ -130,8 +130,8 @@ def play_transformer(
     names = tuple(able)
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
-    warnings, on_largest = simulation_notes(record.decided, names)
-    notes += (*warnings, *on_largest)
+    warnings, doubts = simulation_notes(record.decided, names)
+    notes += (*warnings, *doubts)
     certified = {one.round: one.model for one in record.decided}
     if is_possible:
         notes += (*draw_notes(run.config, len(learners)), *finish_notes(record.finish), *caveats(run.config))

@@ -136,10 +136,10 @@ def simulate_risk_transformer(
     clients = {name: client(own, seed) for seed, (name, own) in enumerate(examples.items())}
     with shown.steps() as tell:
         played = _play(network, clients, rounds=rounds, byzantine=byzantine, options=round_options, tell=tell)
-    warnings, on_largest = simulation_notes(played.decided, [*clients])
+    warnings, doubts = simulation_notes(played.decided, [*clients])
     warn((*played.notes, *warnings))
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *node_needs(linear, read, members), *played.notes)
-    notes += (*warnings, *on_largest)
+    notes += (*warnings, *doubts)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
     sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
     notes += (*finish_notes(played.finish), *caveats(played.run.config))
