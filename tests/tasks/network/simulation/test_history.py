@@ -82,7 +82,7 @@ def test_a_member_that_cannot_evaluate_the_last_model_is_named():
 
         def extra(self, number):
             self.calls += 1
-            return {"share": 1 / (len(self.y) != 40 or self.calls != 4)}
+            return {"share": 1 / (len(self.y) != 40 or self.calls != 5)}
 
     with pytest.warns(UserWarning, match="'a' did not evaluate the model of round 1: .*ZeroDivisionError"):
         history = simulated(Tiring, rounds=1).history()

@@ -33,16 +33,19 @@ def test_the_model_is_that_of_federated_averaging_and_is_saved_as_safetensors(tm
         assert array == pytest.approx(averaged[at], abs=2e-3)
         assert np.array_equal(array, saved[str(at)])
         assert np.array_equal(array, seen[-1][1][at])
-    assert fed.notes == ()
+    assert [note.split(",")[0] for note in fed.notes] == ["the client of '0' returns no refitted_loss"]
     assert fed.evaluate().accuracy.min() > 0.8
     assert (fed.verdicts().bytes > 27 * 2).all()
 
 
 def test_a_byzantine_member_is_named_with_its_rounds():
     clients = dict(zip("abcd", [*tiny_clients(3), SignFlipper(3)], strict=True))
-    with pytest.warns(UserWarning, match="'d' was rejected in round") as said:
+    with pytest.warns(
+        UserWarning, match="'d' left the other members' loss .* 3 of its updates were rejected"
+    ):
         fed = lf.simulate_network(clients, 3)
-    assert [str(one.message).split(":")[0][20:] for one in said] == ["round 1, 2", "round 3"]
+    said = [note for note in fed.notes if note.startswith("'d' was rejected in")]
+    assert [note.split(":")[0][20:] for note in said] == ["round 1, 2", "round 3"]
     assert fed.verdicts().groupby("member").weight.min().gt(0).tolist() == [True, True, True, False]
 
 
@@ -68,7 +71,7 @@ def test_a_failing_client_costs_only_its_member_the_round(fit, said, steps):
     with pytest.warns(UserWarning, match=f"'4' skipped round 1, 2: .*{said}"):
         fed = lf.simulate_network([*tiny_clients(), Failing(fit)], 2, **plan)
     alone = lf.simulate_network(tiny_clients(), 2, **plan)
-    assert len(fed.notes) == 1
+    assert fed.notes[1:] == alone.notes
     assert fed.model_hash == alone.model_hash
 
 
