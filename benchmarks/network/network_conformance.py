@@ -35,13 +35,8 @@ MOST_LOG_LOSS: Final = {False: 1.05, True: 1.1}
 MOST_REJECTED: Final = {False: 1.0, True: 2.0}
 """Points, the ratio to FedAvg's, and the share of honest updates in %; without an attack and with one."""
 KNOWN_MISSES: Final = {
-    "salaries: log loss": 1.07,
-    "salaries: honest rejected": 3.5,
-    "heart, label flip: points lost": 8.5,
-    "heart, label flip: log loss": 1.17,
     "IST by hospital, label flip: points lost": 10.0,
     "IST by hospital, label flip: log loss": 1.14,
-    "salaries, label flip: points lost": 9.5,
     "Dirichlet 0.1, label flip: points lost": 4.5,
     "Dirichlet 0.1, label flip: log loss": 1.16,
 }

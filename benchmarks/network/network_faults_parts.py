@@ -117,11 +117,10 @@ PARTS: Final = {
     ),
 }
 KNOWN_MISSES: Final = {
-    "refitted: CNN, two classes a site, reversed labels: points lost": 18,
-    "refitted: CNN, small steps, reversed labels: points lost": 13,
-    "refitted: four tables, small steps, reversed labels: points lost": 25,
+    "refitted: CNN, two classes a site, reversed labels: points lost": 17,
+    "refitted: CNN, small steps, reversed labels: points lost": 6,
+    "refitted: four tables, small steps, reversed labels: points lost": 9,
     "refitted: IST by hospital, reversed labels: points lost": 8,
     "refitted: Dirichlet 0.1, reversed labels: points lost": 4,
-    "refitted: CNN, a large attacker, bias: points lost": 4.5,
 }
 """The worst figure with which each check that is known to miss its limit still passes."""

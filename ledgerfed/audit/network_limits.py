@@ -18,13 +18,13 @@ PASSING: Final = (
     ),
     (
         "wrong labels at one member",
-        "is often excused as unlike data, and costs a little accuracy",
+        "often passes at a small member; where it passes at a large one, it can ruin the model",
         "none does better than the default",
     ),
     ("wrong labels at several members", "is often admitted, and costs some accuracy", "multi-krum"),
     (
         "harm that is adapted to the gates",
-        "costs much accuracy, the more so from several members",
+        "can cost much accuracy",
         "multi-krum",
     ),
     ("a backdoor from one member", "mostly takes hold", "median or multi-krum"),
