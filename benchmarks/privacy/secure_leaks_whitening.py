@@ -52,7 +52,7 @@ class UnderRules7(risk.Hospitals):
     """The same members in a federation that never whitens."""
 
     def configuration(self, noise: Noise | None = None, *, one_pass: bool = True) -> FederationConfig:
-        return replace(super().configuration(noise, one_pass=one_pass), rules=7)
+        return replace(super().configuration(noise, one_pass=one_pass), rules=7, sizes=())
 
 
 class Reading:

@@ -6,6 +6,7 @@ import pytest
 from ledgerfed_api.application import bare_app
 
 NO_LISTS = {
+    "getNetwork": {"warnings", "exemptions"},
     "getStudy": {"events", "disclosure"},
     "getLiveness": {"checks"},
     "getReadiness": {"checks"},

@@ -1,6 +1,5 @@
 """Clients in numpy that know their number of examples, for real nodes to load by name."""
 
-
 from ledgerfed.tasks.network.clients.scoring_metrics import scoring_metrics
 from support.network.networks import TinyClient, probabilities
 

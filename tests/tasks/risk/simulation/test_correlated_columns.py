@@ -67,7 +67,7 @@ def test_the_open_ridge_is_found_beyond_a_rise_of_the_held_out_loss():
 
 def test_rules_7_open_no_sketch_and_miss_it():
     fed = trained(ALIKE, HIDDEN)
-    found, again = area_again(fed, replace(fed.trained.secure, rules=7), {})
+    found, again = area_again(fed, replace(fed.trained.secure, rules=7, sizes=()), {})
     assert found < BEST - 0.1
     assert not any(one.sums.descent.sketched for one in again.rounds.decided[1:])
 
@@ -119,7 +119,9 @@ def test_a_false_sketch_gives_no_worse_a_fit_than_none():
 
     fed = trained(ALIKE, HIDDEN)
     config, attacks = fed.trained.secure, {"p1": lambda honest: Changed(honest, Stage.SKETCH, loudest)}
-    assert area_again(fed, config, attacks)[0] > area_again(fed, replace(config, rules=7), {})[0] - 0.1
+    assert (
+        area_again(fed, config, attacks)[0] > area_again(fed, replace(config, rules=7, sizes=()), {})[0] - 0.1
+    )
 
 
 def test_a_fit_that_stops_short_says_so():
