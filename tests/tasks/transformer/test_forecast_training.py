@@ -41,6 +41,7 @@ def test_numpy_gives_the_outputs_of_pytorch_with_missing_values_and_modalities(f
     np.testing.assert_allclose(outputs(architecture, vector, inputs), expected, atol=1e-4, equal_nan=False)
 
 
+@pytest.mark.integration
 def test_a_nodes_worker_learns_and_picks_up_new_rows_in_the_next_round(tmp_path: Path) -> None:
     basis, start = transformer_member(tmp_path, repeating()), repeating(0.0).vector
     spec, options = worker(tmp_path, PLAN.text(), remembered(tmp_path))
@@ -56,6 +57,7 @@ def test_a_nodes_worker_learns_and_picks_up_new_rows_in_the_next_round(tmp_path:
             learner.train(first.vector, 3)
 
 
+@pytest.mark.integration
 def test_a_nodes_worker_gives_its_size_and_the_scoring_metrics(tmp_path: Path) -> None:
     transformer_member(tmp_path, repeating())
     spec, options = worker(tmp_path, PLAN.text(), remembered(tmp_path))
