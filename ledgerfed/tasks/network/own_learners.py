@@ -14,7 +14,7 @@ from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.directory import CLIENT_LOG
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.tasks.network.clients.class_names import class_note
+from ledgerfed.tasks.network.clients.class_names import ClassNames, class_difference, class_note
 from ledgerfed.tasks.network.clients.clients import ClientLearner
 from ledgerfed.tasks.network.clients.distillation import DistillingLearner
 from ledgerfed.tasks.network.clients.learner import Learner
@@ -94,8 +94,7 @@ def client_learners(
             second = stack.enter_context(worker())
             with loading(client, site.tell):
                 app = OwnApp.checked(first, second, site.home, config, basis)
-            if note := class_note(app.learner.class_names, basis.classes):
-                site.tell.once("note", note)
+            _tell_of_classes(app.learner.class_names, basis.classes, site.tell)
             yield Learners(trainer=app.learner, scorer=app.learner, workers=(first, second), app=app)
             return
         own: ClientLearner | DistillingLearner
@@ -116,9 +115,15 @@ def client_learners(
             learners = Learners(trainer=trainer, scorer=scorer, workers=(first, second))
         with loading(client, site.tell):
             own.check()
-        if note := class_note(own.class_names, basis.classes):
-            site.tell.once("note", note)
+        _tell_of_classes(own.class_names, basis.classes, site.tell)
         yield learners
+
+
+def _tell_of_classes(own: ClassNames | None, agreed: ClassNames | None, tell: Reporter) -> None:
+    if difference := class_difference(own, agreed):
+        tell.once("warning", difference)
+    elif note := class_note(own, agreed):
+        tell.once("note", note)
 
 
 @contextmanager

@@ -1,7 +1,8 @@
-"""Members whose class names differ are refused; and what else a client states reaches the node."""
+"""Members whose class names differ are warned or refused; and what else a client states reaches the node."""
 
 import math
 import runpy
+from importlib import import_module
 from types import SimpleNamespace
 
 import numpy as np
@@ -25,7 +26,9 @@ import ledgerfed as lf
 steps = iter(range(1, 100))
 
 class Client:
-    def __init__(self, names=None, examples=2):
+    def __init__(self, names=None, examples=2, strict=False):
+        if strict:
+            self.strict_classes = True
         self.class_names, self.num_examples = names, examples
     def get_parameters(self, config):
         return [np.zeros(2)]
@@ -80,7 +83,39 @@ def test_long_lists_are_shown_where_they_differ():
 @pytest.mark.parametrize(("founders", "whose"), [(PETS, "the study's"), (None, "those of member '1'")])
 def test_a_simulation_refuses_another_order(make, founders, whose, public):
     with pytest.raises(lf.FitError, match=rf"'3'.*\['dög', 'cat'\], and {whose} are \['cat', 'dög'\]"):
-        lf.simulate_network([make(founders), make(PETS), make(), make(PETS[::-1])], 1, public=public)
+        lf.simulate_network(
+            [make(founders), make(PETS), make(), make(PETS[::-1], strict=True)], 1, public=public
+        )
+
+
+@pytest.mark.parametrize("is_founder_strict", [False, True])
+def test_a_bare_attribute_that_differs_only_warns(make, is_founder_strict):
+    clients = [make(PETS, strict=is_founder_strict), make(PETS), make(PETS), make(PETS[::-1])]
+    with pytest.warns(UserWarning, match=r"member '3'.*the order differs"):
+        fed = lf.simulate_network(clients, 1)
+    assert sum("the order differs" in note for note in fed.notes) == 1
+
+
+@pytest.mark.parametrize("odd", [7, len, np.ndarray, np.eye(2), [b"a", b"b"], property(lambda _: 1 / 0)])
+def test_an_odd_attribute_is_reported_and_the_client_trains(make, odd, caplog):
+    class Odd(make):
+        class_names = odd
+
+        def __init__(self):
+            pass
+
+    assert lf.simulate_network([Odd() for _ in range(4)], 1).basis.classes is None
+    assert "are not compared" in caplog.text
+
+
+@pytest.mark.slow
+@pytest.mark.torch
+def test_the_keyword_of_a_torch_client_refuses_another_order():
+    torch = import_module("torch")
+    data = torch.eye(2), torch.arange(2)
+    clients = [lf.TorchClient(torch.nn.Linear(2, 2), data, class_names=names) for names in (PETS, PETS[::-1])]
+    with pytest.raises(lf.FitError, match="the order differs"):
+        lf.simulate_network(clients, 1)
 
 
 def test_members_without_a_list_of_names_train_and_are_told(make):
@@ -99,8 +134,10 @@ def test_a_node_reads_names_size_and_metrics_from_its_worker(tmp_path):
         site = SimpleNamespace(home=tmp_path, client=client, tell=CallbackReporter(events.append))
         return client_learners(site, basis, lambda: client_worker(tmp_path, client))
 
-    with pytest.raises(lf.ConfigurationError, match="the order differs"), load(names=PETS[::-1]):
+    with pytest.raises(lf.ConfigurationError, match="the order differs"), load(names=PETS[::-1], strict=True):
         pass
+    with load(names=PETS[::-1]):
+        assert [event.name for event in events if "the order differs" in str(event)] == ["warning"]
     with load(names=PETS) as learners:
         assert learners.workers[0].num_examples == 2
         assert learners.scorer.evaluate(np.zeros(2), 1).metrics == {"refitted_loss": 4, "null_loss": 4}
@@ -131,5 +168,8 @@ def test_an_app_without_ledgerfed_installed_states_metrics_and_names(tmp_path, i
             metrics = hosted.evaluate(member, 1, [np.full(8, weight)]).metrics
             assert metrics["refitted_loss"] == pytest.approx(refitted)
     configs = [{}, {}, {"class_names": "dög,cat"}, {}]
+    with pytest.warns(UserWarning, match=r"member '2'.*the order differs"):
+        lf.simulate_network(app, 1, python=apps.flower_python(), options=options, node_config=configs)
+    options["strict_classes"] = True
     with pytest.raises(lf.FitError, match=r"member '2'.*the order differs"):
         lf.simulate_network(app, python=apps.flower_python(), options=options, node_config=configs)

@@ -1,4 +1,7 @@
-"""The names that members give to their classes, in the order of the class numbers; they must agree.
+"""The names that members give to their classes, in the order of the class numbers.
+
+A client may have `class_names` for another purpose, so a difference refuses it only if it also sets
+`strict_classes`. Any other gets a warning.
 
 A worker imports this under the member's interpreter, so it needs the standard library and numpy only.
 
@@ -20,6 +23,7 @@ ClassNames: TypeAlias = tuple[str, ...]
 LONGEST_NAME: Final = 128
 MOST_BYTES: Final = 32_768
 """Of all names as JSON. They travel with a study's settings, and ImageNet's thousand fit."""
+NOT_COMPARED: Final = "the client's classes are not compared with other members'"
 _LISTED: Final = 12
 
 
@@ -45,7 +49,7 @@ def stated_class_names(given: Any, note: Callable[[str], object]) -> ClassNames 
     try:
         return None if given is None else read_class_names(given)
     except InvalidValueError as error:
-        note(f"the client's classes are not compared with other members': {error}")
+        note(f"{NOT_COMPARED}: {error}")
         return None
 
 
@@ -53,12 +57,20 @@ def require_same_classes(
     own: ClassNames | None, agreed: ClassNames | None, whose: str = "the study's"
 ) -> None:
     """Raise FitError if both lists are stated and differ, also only in order."""
+    if difference := class_difference(own, agreed, whose):
+        raise FitError(difference)
+
+
+def class_difference(
+    own: ClassNames | None, agreed: ClassNames | None, whose: str = "the study's"
+) -> str | None:
+    """Return where two lists differ, and the remedy; None unless both are stated and differ."""
     if own is None or agreed is None or own == agreed:
-        return
+        return None
     first = next(at for at, (name, other) in enumerate(zip_longest(own, agreed)) if name != other)
     start = 0 if first < _LISTED else first - 1
     difference = "the order differs" if sorted(own) == sorted(agreed) else "they differ"
-    raise FitError(
+    return (
         f"the client's classes are {list_classes(own, start)}, and {whose} are "
         f"{list_classes(agreed, start)}: {difference} at class {first}; renumber the labels in your data to "
         "match, then state the same class_names"

@@ -19,7 +19,7 @@ from typing import Any, Final, TypeAlias
 import numpy as np
 
 from ledgerfed.errors import FitError
-from ledgerfed.tasks.network.clients.class_names import ClassNames, stated_class_names
+from ledgerfed.tasks.network.clients.class_names import NOT_COMPARED, ClassNames, stated_class_names
 from ledgerfed.tasks.network.clients.frozen import (
     frozen_hash,
     frozen_names,
@@ -113,9 +113,19 @@ class CheckedClient:
             return Traits(digest, resolution, self._keras_names())
 
     def class_names(self, note: Callable[[str], object] = _log.warning) -> ClassNames | None:
-        """Return the names that the client states, if any; `note` is told of malformed ones."""
-        with members_code("the client's class_names"):
-            return stated_class_names(getattr(self._client, "class_names", None), note)
+        """Return the names that the client states, if any; `note` is told of unreadable ones."""
+        try:
+            with members_code("the client's class_names"):
+                return stated_class_names(getattr(self._client, "class_names", None), note)
+        except FitError as error:
+            note(f"{NOT_COMPARED}: {error}")
+            return None
+
+    @property
+    def strict_classes(self) -> bool:
+        """Whether the client asks to be refused if its class names differ."""
+        with members_code("the client's strict_classes"):
+            return getattr(self._client, "strict_classes", False) is True
 
     @property
     def num_examples(self) -> int | None:

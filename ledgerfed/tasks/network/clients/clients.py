@@ -20,7 +20,12 @@ from ledgerfed.protocol.network_basis import (
     Tensor,
     require_tensors,
 )
-from ledgerfed.tasks.network.clients.class_names import ClassNames, class_note, require_same_classes
+from ledgerfed.tasks.network.clients.class_names import (
+    ClassNames,
+    class_difference,
+    class_note,
+    require_same_classes,
+)
 from ledgerfed.tasks.network.clients.client_calls import Array, CheckedClient, Config, Traits
 from ledgerfed.tasks.network.clients.grid import scale_for, small_weights
 from ledgerfed.tasks.network.clients.learner import Evaluated, Trained, Vector
@@ -39,6 +44,7 @@ class Client(Protocol):
 
     `config` holds the round's number as `server_round` and `current_round`, and the member's own keys.
     Optional attributes: `class_names`, in the order of the class numbers, and `num_examples`, as `fit` gives.
+    Other names than the study's give a warning; with `strict_classes = True`, the client is refused.
     """
 
     def get_parameters(self, config: Config) -> Sequence[Array]:
@@ -57,6 +63,10 @@ class Checked(Protocol):
     @property
     def class_names(self) -> ClassNames | None:
         """The names that the member states, if any."""
+
+    @property
+    def strict_classes(self) -> bool:
+        """Whether the client asks to be refused if its class names differ."""
 
     def check(self) -> None:
         """Raise FitError if they differ."""
@@ -85,6 +95,11 @@ class ClientLearner:
         """The names that the client states, if any."""
         return self._client.class_names()
 
+    @property
+    def strict_classes(self) -> bool:
+        """Whether the client asks to be refused if its class names differ."""
+        return self.class_names is not None and self._client.strict_classes
+
     def check(self) -> None:
         """Compare the client's own model with the federation's, before any round; FitError: they differ."""
         self._turns.run("get_parameters", self._check)
@@ -108,7 +123,8 @@ class ClientLearner:
         return Evaluated(loss if math.isfinite(loss) else math.inf, examples, metrics)
 
     def _check(self) -> None:
-        require_same_classes(self.class_names, self._classes)
+        if self.strict_classes:
+            require_same_classes(self.class_names, self._classes)
         if self._pinned is not None:
             _require_frozen(self._pinned, self._client.traits(round_config(self._config, 0), is_pinned=True))
         arrays = self._client.get_parameters(round_config(self._config, 0))
@@ -138,11 +154,17 @@ class ClientLearner:
 
 
 def check_pinned(basis: NetworkBasis, learners: Mapping[str, Checked]) -> None:
-    """Raise FitError with a member's name unless all have the pinned frozen weights and the same classes."""
+    """Raise FitError with a member's name if it lacks the pinned frozen weights.
+
+    Other class names do the same if its client has `strict_classes`; else they give a warning.
+    """
     agreed, whose = basis.classes, "the study's"
     for name, learner in learners.items():
         try:
-            require_same_classes(learner.class_names, agreed, whose)
+            if difference := class_difference(learner.class_names, agreed, whose):
+                if learner.strict_classes:
+                    raise FitError(difference)
+                warnings.warn(f"member {name!r}: {difference}", stacklevel=2)
             if agreed is None:
                 agreed, whose = learner.class_names, f"those of member {name!r}"
             if basis.pinned is not None:
@@ -152,10 +174,11 @@ def check_pinned(basis: NetworkBasis, learners: Mapping[str, Checked]) -> None:
 
 
 def class_notes(learners: Mapping[str, object]) -> tuple[str, ...]:
-    """Return a line for each simulated member that states no class names, if another member does."""
+    """Return a line for each simulated member that states no class names or others, if one states any."""
     stated = {name: getattr(learner, "class_names", None) for name, learner in learners.items()}
-    line = class_note(None, next(filter(None, stated.values()), None))
-    return tuple(f"member {name!r}: {line}" for name, own in stated.items() if line and own is None)
+    agreed = next(filter(None, stated.values()), None)
+    lines = {name: class_difference(own, agreed) or class_note(own, agreed) for name, own in stated.items()}
+    return tuple(f"member {name!r}: {line}" for name, line in lines.items() if line)
 
 
 def found(

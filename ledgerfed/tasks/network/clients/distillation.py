@@ -132,6 +132,11 @@ class DistillingLearner:
         """The names that the client states, if any."""
         return self._client.class_names()
 
+    @property
+    def strict_classes(self) -> bool:
+        """Whether the client asks to be refused if its class names differ."""
+        return self.class_names is not None and self._client.strict_classes
+
     def save(self, path: Path) -> None:
         """Write the member's own model as safetensors; FitError: it has not been trained."""
         write_arrays(path, self._trained(0).model)
@@ -140,7 +145,8 @@ class DistillingLearner:
         """Try the client on the public set and on its stored model, before any round; FitError: it fails."""
 
         def check() -> None:
-            require_same_classes(self.class_names, self._classes)
+            if self.strict_classes:
+                require_same_classes(self.class_names, self._classes)
             config = round_config(self._config, 0)
             self._starting_point(config)
             _rehearse(self._client, self._public, self._predict(), config)

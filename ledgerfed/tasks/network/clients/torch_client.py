@@ -26,10 +26,10 @@ from ledgerfed.tasks.network.clients.frozen import (
     tensors_of,
     untied,
 )
-from ledgerfed.tasks.network.clients.learner import REFITTED_LOSS
+from ledgerfed.tasks.network.clients.learner import AGREEMENT, REFITTED_LOSS
 from ledgerfed.tasks.network.clients.output_sample import OutputSample
 from ledgerfed.tasks.network.clients.randomness import ON_NODE, drawing_from
-from ledgerfed.tasks.network.clients.scoring_metrics import AGREEMENT, spread_rows
+from ledgerfed.tasks.network.clients.scoring_metrics import spread_rows
 from ledgerfed.tasks.network.clients.torch_data import (
     count_rows,
     is_indexed,
@@ -131,6 +131,7 @@ class TorchClient:
         self._is_told = False
         if class_names is not None:
             self.class_names = read_class_names(class_names)
+            self.strict_classes = True
 
     @cached_property
     def num_examples(self) -> int | None:
@@ -189,8 +190,8 @@ class TorchClient:
     def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Metrics]:
         """Return the mean loss, the number of examples and, for classes, the `accuracy`.
 
-        With `scoring` in the config, it adds the `refitted_loss` if offsets can be fitted under its loss.
-        With `cross_site`, it evaluates up to 500 rows, training rows included, and adds their `agreement`.
+        With `scoring` in the config, it adds the metrics of `scoring_metrics`, as far as its loss allows.
+        With `cross_site`, it evaluates up to 500 rows, training rows included, and adds them too.
         """
         self.set_parameters(parameters)
         self.module.eval()
@@ -210,10 +211,10 @@ class TorchClient:
                 if not y.is_floating_point() and (hit := _hits(_logits(outputs), y)) is not None:
                     hits.append(hit)
             metrics = {"accuracy": float(torch.cat(hits).float().mean())} if hits else {}
-            if is_scoring:
-                metrics |= (
-                    self._score(sample, REFITTED_LOSS) if math.isfinite(total) else {REFITTED_LOSS: math.inf}
-                )
+            if is_scoring and math.isfinite(total):
+                metrics |= self._score(sample, REFITTED_LOSS) | self._score(sample, AGREEMENT)
+            elif is_scoring:
+                metrics[REFITTED_LOSS] = math.inf
         return total / max(examples, 1), examples, metrics
 
     def predict(self, x: Array) -> Array:

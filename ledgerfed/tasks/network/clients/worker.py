@@ -72,6 +72,7 @@ class WorkerClient:
         self._turn = threading.Lock()
         self._closed = False
         self._class_names: list[str] | None = None
+        self._strict_classes = False
 
     def __enter__(self) -> Self:
         return self
@@ -108,6 +109,12 @@ class WorkerClient:
         """The names that the client states, if any; reading them starts the worker."""
         self.start()
         return self._class_names
+
+    @property
+    def strict_classes(self) -> bool:
+        """Whether the client asks to be refused if its class names differ."""
+        self.start()
+        return self._strict_classes
 
     @property
     def num_examples(self) -> int | None:
@@ -209,7 +216,7 @@ class WorkerClient:
             self._discard()  # the member may correct the file before the next round
             raise
         self.is_app, self.notes = head["is_app"], tuple(head["notes"])
-        self._class_names = head["classes"]
+        self._class_names, self._strict_classes = head["classes"], head["strict_classes"]
 
     def _interpreter(self) -> Path:
         if self._python is None:

@@ -109,6 +109,10 @@ class HostedApp:
         self.notes = self.notes | dict.fromkeys(head["notes"])
         return None if head["classes"] is None else tuple(head["classes"])
 
+    def strict_classes(self, member: AppMember) -> bool:
+        """Return whether a member's app asks to be refused if its class names differ."""
+        return bool(self._ask("strict_classes", member=member)[0]["is_strict"])
+
     def traits(self, member: AppMember, model: Sequence[Array], *, is_pinned: bool = False) -> Traits:
         """Return `frozen_rest.app_traits` of a member's app, which is tried on this model."""
         config = called(member.config, 1) if callable(member.config) else dict(member.config)

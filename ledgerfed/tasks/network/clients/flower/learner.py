@@ -47,6 +47,11 @@ class AppLearner:
         """The names that the member's app states, if any."""
         return self._trainer.class_names
 
+    @property
+    def strict_classes(self) -> bool:
+        """Whether the client asks to be refused if its class names differ."""
+        return self._trainer.strict_classes
+
     def check(self) -> None:
         """Compare the app's first model with the federation's; FitError: they differ."""
         self._trainer.check()
@@ -79,6 +84,10 @@ class _AsClient:
     @property
     def class_names(self) -> ClassNames | None:
         return self._app.class_names(self._member)
+
+    @property
+    def strict_classes(self) -> bool:
+        return self._app.strict_classes(self._member)
 
     def get_parameters(self, config: Config) -> list[Array]:
         del config

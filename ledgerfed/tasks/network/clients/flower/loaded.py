@@ -55,6 +55,7 @@ class LoadedApp:
             "survey": self._survey,
             "traits": self._traits,
             "classes": self._classes,
+            "strict_classes": self._strict_classes,
             "instruction": self._instruction,
             "certified": self._certified,
             "evaluated": self._evaluated,
@@ -134,6 +135,16 @@ class LoadedApp:
         except FitError as error:  # that costs the member its rounds, and does not end a simulation
             classes, notes = None, [str(error)]
         return {"classes": classes, "notes": notes}, []
+
+    def _strict_classes(self, request: Request, _: list[Array]) -> Message:
+        """Return `strict_classes` of the node or run config, else of a NumPyClient that states the names."""
+        context = self._context(request)
+        for config in context.node_config, context.run_config:
+            if (given := config.get("strict_classes", config.get("strict-classes"))) is not None:
+                return {"is_strict": given is True}, []
+        if {"class_names", "class-names"} & {*context.node_config, *context.run_config}:
+            return {"is_strict": False}, []
+        return {"is_strict": self._legacy_client(request).strict_classes}, []
 
     def _instruction(self, request: Request, _: list[Array]) -> Message:
         if self._load_server is None:
