@@ -15,7 +15,7 @@ from ledgerfed.tasks.network.simulation.members import SimulatedMembers
 
 
 def with_scoring_loss(members: SimulatedMembers) -> tuple[NetworkPlan, tuple[str, ...]]:
-    """Return the plan, with the refitted loss if all working clients return it, and a note if they do not.
+    """Return the plan, with the refitted loss if all working clients return it, and notes on the others.
 
     Raises:
         InvalidValueError: the plan asks for the refitted loss, and a client returns none.
@@ -25,10 +25,12 @@ def with_scoring_loss(members: SimulatedMembers) -> tuple[NetworkPlan, tuple[str
         return plan, ()
     vector = first_vector(members.basis, members.genesis)
     has_refitted_loss = False
+    notes: list[str] = []
     for name, learner in members.learners.items():
         try:
             has_refitted_loss = REFITTED_LOSS in learner.evaluate(vector, 1).metrics
-        except FitError:  # the rounds report a client that fails
+        except FitError as error:
+            notes.append(f"{name!r} could not score the first model: {error}")
             continue
         if not has_refitted_loss and plan.scoring_loss == REFITTED:
             raise InvalidValueError(
@@ -36,5 +38,7 @@ def with_scoring_loss(members: SimulatedMembers) -> tuple[NetworkPlan, tuple[str
                 f"its `evaluate` return {REFITTING_CALL} among its metrics"
             )
         if not has_refitted_loss:
-            return plan, (f"the client of {name!r} returns no {REFITTED_LOSS}, so {PLAIN_LOSS}",)
-    return plan.for_founding(has_refitted_loss=has_refitted_loss), ()
+            return plan, (*notes, f"the client of {name!r} returns no {REFITTED_LOSS}, so {PLAIN_LOSS}")
+    if not has_refitted_loss and plan.scoring_loss is None:
+        notes.append(f"no client could score the first model, so {PLAIN_LOSS}")
+    return plan.for_founding(has_refitted_loss=has_refitted_loss), tuple(notes)
