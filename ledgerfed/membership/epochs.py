@@ -7,7 +7,8 @@ Rules:
 - two or three members name rules 7, and keep them if more join. Their secure sums have all of them;
 - under the scheme `sum` declared sizes follow `membership.declared_sizes`, and f stays below half the members
   in a sum;
-- a member of a network that leaves loses its agreed size and its exemption, and a new key keeps both;
+- a member of a network that leaves loses its agreed size and its exemption, and a new key keeps both,
+  except for the exemption among two or three members (`membership.exemptions`);
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
 - every node derives the same rules from the same members, so votes for a change add up.
@@ -174,6 +175,8 @@ def with_new_key(file: FederationFile, index: int, peer: Peer) -> FederationFile
     _require_unused(file, peer)
     if index >= len(file.members):
         raise ConflictError(f"there is no member {index}")
+    if file.config.is_unanimous and index in (exempt := exempt_in(file.config)):
+        file = replace(file, configuration=with_exempt(file.config, {*exempt} - {index}))
     renewed = replace(peer, name=file.members[index].name, stake=file.members[index].stake)
     return replace(file, members=(*file.members[:index], renewed, *file.members[index + 1 :]))
 

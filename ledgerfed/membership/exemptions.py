@@ -2,7 +2,9 @@
 
 Rules:
 - nobody is exempt at the founding, and only a quorum grants or ends an exemption (`membership.owner_limits`);
-- an exemption belongs to a place in the registry: a new key keeps it, and a member that leaves loses it.
+- only a quorum changes the scoring loss, or passes an exemption on to a member's new key;
+- a member that leaves loses its exemption. Among two or three, so does one with a new key: they have no
+  quorum without the lost key, so the owner must be able to replace it alone.
 
 Internal: it may change in any release.
 """
@@ -64,16 +66,34 @@ def with_named_exemptions(
 
 
 def changed_exemptions(before: FederationFile, after: FederationFile) -> list[int]:
-    """Return the registry indices whose exemption begins or ends, other than by a member's leaving.
+    """Return the registry indices whose exemption begins or ends, other than by a key's leaving.
 
-    An empty place counts too, since whoever takes it would be exempt.
+    It begins for a new key in an exempt place. An empty place counts too: whoever takes it would be exempt.
     """
     old, new = {*exempt_in(before.config)}, {*exempt_in(after.config)}
     present = {*after.places.values()}
-    newcomers = present - {*before.places.values()}
+    kept = {
+        index
+        for index in present & {*before.places.values()}
+        if before.addresses[index] == after.addresses[index]
+    }
+    newcomers = present - kept
     granted = (new - old) | (new & newcomers)
-    ended = (old - new) & present
+    ended = (old - new) & kept
     return sorted(granted | ended)
+
+
+def changes_scoring_loss(before: FederationFile, after: FederationFile) -> bool:
+    """Return whether a network's validators would score by another loss."""
+    old, new = before.config.training, after.config.training
+    return old is not None and new is not None and old.scoring_loss != new.scoring_loss
+
+
+def new_keys_exemption_in_words(config: FederationConfig) -> str:
+    """Return what becomes of an exemption when its member gets a new key."""
+    if config.is_unanimous:
+        return "its exemption ends, until the members vote for it again"
+    return f"the new key is exempt too: {_consequence(config)}"
 
 
 def exemptions_in_words(config: FederationConfig, names: Sequence[str] = ()) -> Iterator[str]:

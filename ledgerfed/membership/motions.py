@@ -19,7 +19,7 @@ from typing import ClassVar, Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError
 from ledgerfed.membership.epochs import change_to, require_holders, with_new_key, with_newcomer, without_place
-from ledgerfed.membership.exemptions import scoring_changes_in_words
+from ledgerfed.membership.exemptions import exempt_in, new_keys_exemption_in_words, scoring_changes_in_words
 from ledgerfed.membership.federation_file import FederationFile, is_name
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.network_sizes import approves_sizes, change_in_words, newcomers_size_in_words
@@ -74,7 +74,10 @@ class NewKey(Record):
         _require_invitee(self.peer)
 
     def words(self, file: FederationFile) -> str:
-        return f"replace the key of {_name(file, self.index)} by {fingerprint(self.peer.address)}"
+        replacement = f"replace the key of {_name(file, self.index)} by {fingerprint(self.peer.address)}"
+        if self.index not in exempt_in(file.config):
+            return replacement
+        return f"{replacement} ({new_keys_exemption_in_words(file.config)})"
 
     def command(self, file: FederationFile) -> str:
         return _command("approve", _name(file, self.index))
@@ -210,8 +213,8 @@ def label(motion: Motion) -> str:
 def is_up_to_owner(motion: Motion, file: FederationFile, owner: bytes) -> bool:
     """Return whether the owner's vote is enough.
 
-    The motion takes neither its power nor its key's place, changes no agreed size or exemption, and cannot
-    help it to read hidden updates.
+    The motion takes neither its power nor its key's place, changes no agreed size, exemption or scoring loss,
+    and cannot help it to read hidden updates.
     """
     with suppress(ConflictError, InvalidValueError):  # one that cannot be carried out has a remark
         if needs_quorum(file, motion.applied(file)):

@@ -8,7 +8,8 @@ their owner needs no vote to remove or replace one either.
 
 With a network's agreed sizes the owner could give itself most of the weight, by raising its own or by
 lowering the others'. So commands ask for a quorum's votes on any change of a size; an audit names one that
-had none. The same holds for exemptions (`membership.exemptions`).
+had none. The same holds for exemptions. Commands also ask for votes on the scoring loss and on an exempt
+member's new key (`membership.exemptions`).
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from collections.abc import Collection, Sequence
 from itertools import pairwise
 
 from ledgerfed.membership.defaults import hostile_bound
-from ledgerfed.membership.exemptions import changed_exemptions
+from ledgerfed.membership.exemptions import changed_exemptions, changes_scoring_loss
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.network_sizes import sizes_need_quorum
 from ledgerfed.protocol.canonical import document_hash
@@ -30,7 +31,11 @@ from ledgerfed.released import keep_released
 
 def needs_quorum(before: FederationFile, after: FederationFile) -> bool:
     """Return whether only a quorum may lead from one federation file to the next."""
-    if sizes_need_quorum(before, after) or changed_exemptions(before, after):
+    if (
+        sizes_need_quorum(before, after)
+        or changed_exemptions(before, after)
+        or changes_scoring_loss(before, after)
+    ):
         return True
     has_lost_a_key = before.config.is_unanimous and bool({*before.addresses} - {*after.addresses, VACANT})
     if before.config.privacy is None or has_lost_a_key:

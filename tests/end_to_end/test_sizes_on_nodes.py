@@ -65,6 +65,38 @@ def test_sizes_bound_founders_and_newcomers_and_a_quorum_exempts(nodes: Nodes) -
     require_replayed()
 
 
+@pytest.mark.parametrize("partners", [("south", "east"), ("south", "east", "west")])
+def test_a_new_key_is_exempt_only_by_a_quorum(nodes: Nodes, partners: tuple[str, ...]) -> None:
+    done(f"init {tiny(0, 'Refitting')} --members {len(partners) + 1}")
+    settle(member="north", commit_seconds=15, score_seconds=20, certify_seconds=20)  # one round must time out
+    nodes.found({name: tiny(seed, "Refitting") for seed, name in enumerate(partners, 1)})
+    for name in nodes:
+        nodes.hear(name, "certified")
+    assert "1 of 3 votes" in done("config propose --scoring-loss plain")
+    for home in ("ledgerfed-node", "south", "east"):
+        done(f"config propose --exempt east --dir {home}")
+    for name in nodes:
+        nodes.hear(name, "members", "^epoch 1")
+    nodes.pop("east").end()
+
+    line = done("invite east --new-key").removeprefix("ledgerfed ")
+    nodes.start("renewed", f"{line} {tiny(2, 'Refitting')}")
+    nodes.hear("renewed", "asked")
+    votes = done("approve east --yes")
+    has_quorum = "west" in partners
+    if has_quorum:
+        assert re.search(r"is exempt too.*1 of 3 votes", votes)
+        for voter in ("south", "west"):
+            done(f"approve east --yes --dir {voter}")
+    nodes.hear("south", "members", "^epoch 2")
+    nodes.hear("renewed", "certified", anew=True)
+    for home in ("south", "renewed"):
+        assert ("east is exempt" in done(f"config show --dir {home}")) == has_quorum
+    done("audit export --dir south -o bundle.zip")
+    nodes.stop()
+    require_replayed()
+
+
 def test_a_study_starts_with_the_approved_sizes_and_votes_on_its_scoring(tmp_path: Path) -> None:
     with running(tmp_path, ("north", "south", "east")) as sites:
         done(f"study propose net {tiny(0, 'Refitting')} --option rows=480 --purpose Try --dir north")

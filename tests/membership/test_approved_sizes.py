@@ -14,7 +14,7 @@ from ledgerfed.membership.exemptions import (
     with_exempt,
     with_named_exemptions,
 )
-from ledgerfed.membership.motions import Admission, Amendment, Removal, is_up_to_owner, label
+from ledgerfed.membership.motions import Admission, Amendment, NewKey, Removal, is_up_to_owner, label
 from ledgerfed.membership.network_sizes import require_sizes_as_shown, sizes_in_force, with_named_sizes
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.totals import DeclaredSize
@@ -78,9 +78,12 @@ def test_a_partner_refuses_a_founding_that_drops_all_sizes():
         (EXEMPT, with_named_exemptions(EXEMPT, [], ["site1"]), "--no-exempt site1: it is checked"),
         (FIVE, replace(FIVE, configuration=with_exempt(FIVE.config, [5])), "--exempt 'member 5'"),
         (FIVE, with_named_sizes(FIVE, {"site1": 101}), "site1 gets the size 101"),
+        (FIVE, with_plan(FIVE, scoring_loss="refitted"), "--scoring-loss refitted"),
+        (with_plan(FIVE, scoring_loss="refitted"), FIVE, "--scoring-loss plain"),
+        (EXEMPT, with_new_key(EXEMPT, 1, peer(6)), "--exempt site1"),
     ],
 )
-def test_the_owner_alone_changes_no_exemption_and_no_members_size(before, after, words):
+def test_the_owner_alone_changes_no_exemption_size_or_scoring_loss(before, after, words):
     assert not is_up_to_owner(Amendment(0, after), before, KEYS[0])
     assert words in Amendment(0, after).words(before)
 
@@ -90,6 +93,23 @@ def test_a_new_key_keeps_an_exemption_and_who_leaves_loses_it():
     assert without_place(EXEMPT, 2).config.training.exempt == (1,)
     assert without_place(EXEMPT, 1).config.training.exempt == ()
     assert is_up_to_owner(Removal(1), EXEMPT, KEYS[0])
+
+
+def test_only_a_quorum_passes_an_exemption_on_to_a_new_key():
+    assert not is_up_to_owner(NewKey(1, peer(6)), EXEMPT, KEYS[0])
+    assert "the new key is exempt too" in NewKey(1, peer(6)).words(EXEMPT)
+    assert is_up_to_owner(NewKey(2, peer(6)), EXEMPT, KEYS[0])
+
+
+@pytest.mark.parametrize("members", [2, 3])
+def test_the_owner_of_few_members_replaces_a_lost_key_without_its_exemption(members):
+    file = with_named_exemptions(founded(*[100] * members, rules=10), ["site0", "site1"])
+    motion = NewKey(1, peer(6))
+    assert is_up_to_owner(motion, file, KEYS[0])
+    assert motion.applied(file).config.training.exempt == (0,)
+    assert "its exemption ends" in motion.words(file)
+    still_exempt = replace(motion.applied(file), configuration=file.config)
+    assert not is_up_to_owner(Amendment(0, still_exempt), file, KEYS[0])
 
 
 def test_an_invitee_is_shown_exemptions_and_refuses_others():

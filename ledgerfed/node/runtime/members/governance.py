@@ -175,8 +175,8 @@ def propose_plan(
 ) -> ChangeOutcome:
     """Let a network's next epoch have the settings of a plan and these members' `sizes`, or vote for it.
 
-    The members named in `exempt` become exempt, and those in `not_exempt` cease to be. Sizes and exemptions
-    always need a quorum. It raises as `propose_file`, and NotFoundError for a name.
+    The members named in `exempt` become exempt, and those in `not_exempt` cease to be. Sizes, exemptions and
+    the scoring loss always need a quorum. It raises as `propose_file`, and NotFoundError for a name.
     """
     with _connected(directory, rpc) as (voter, kept):
         now = _in_force(voter, kept)
