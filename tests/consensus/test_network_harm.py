@@ -188,18 +188,16 @@ def test_if_all_are_harmful_the_worst_minority_is_rejected_and_no_round_aborts(c
     assert all(2 * len(rejected(outcome)) < count for outcome in outcomes)
 
 
-def test_harm_that_most_members_do_rejects_only_who_does_far_more_and_is_called_overfitting():
+def test_slight_harm_by_several_members_rejects_nobody_and_is_called_overfitting():
     run = refitted_run(sites())
-    outcomes = [play_with(run, {0: 0.06, 1: 0.05, 2: 0.04, 3: 0.03, 4: 0.16}) for _ in range(8)]
-    assert {index for outcome in outcomes for index in rejected(outcome)} == {4}
-    assert "may overfit: set `patience`" in next(doubt_notes([run.last], str))
+    assert not any(rejected(play_with(run, {1: 0.015, 2: 0.01})) for _ in range(8))
+    assert "(1, 2). The model may overfit: set `patience`" in next(doubt_notes([run.last], str))
 
 
-@pytest.mark.parametrize(("first_harm", "expected"), [(0, [0, 1]), (-0.05, [])])
-def test_two_of_five_excuse_each_other_only_if_both_have_helped(first_harm, expected):
+def test_two_harmful_members_of_five_do_not_excuse_each_other():
     run = refitted_run(sites())
-    outcomes = [play_with(run, {0: harm, 1: harm}) for harm in [first_harm] + [0.06] * 4]
-    assert rejected(outcomes[-1]) == expected
+    outcomes = [play_with(run, {0: harm, 1: harm}) for harm in [-0.05] + [0.06] * 4]
+    assert rejected(outcomes[-1]) == [0, 1]
 
 
 class Regression:
@@ -228,6 +226,27 @@ def test_a_largest_site_with_its_target_in_another_unit_is_rejected_and_named():
     with pytest.warns(UserWarning, match="'0' raised .* its target's unit"):
         fed = lf.simulate_network(clients, 14)
     assert fed.evaluate().loss[1:].max() < 1.5
+
+
+def sloped(seed, rows, slope):
+    client = Regression(seed, rows)
+    client.y = client.x @ [0, slope, -slope] + np.random.default_rng([seed, 1]).normal(size=rows)
+    return client
+
+
+def test_an_honest_largest_site_with_stronger_effects_is_never_rejected():
+    fed = lf.simulate_network([sloped(0, 600, 1.7), *(sloped(seed, 300, 1) for seed in (1, 2, 3))], 20)
+    assert not fed.verdicts().rejected.any()
+    assert 8 * measures(fed.manifests()[-1], 0)["harm"] > ONE // 50  # in full, it would be rejected
+
+
+def test_a_largest_site_that_pulls_back_to_the_first_model_gets_no_discount():
+    clients = [sloped(0, 600, 1), *(sloped(seed, 300, 1) for seed in (1, 2, 3))]
+    fit = clients[0].fit
+    clients[0].fit = lambda _, config: fit(clients[0].get_parameters({}), config)
+    with pytest.warns(UserWarning, match="'0' raised .* train from the parameters that it gets"):
+        fed = lf.simulate_network(clients, 11)
+    assert fed.evaluate().loss[1:].max() < 1.2
 
 
 def test_a_restarted_validator_gives_the_same_scores_with_no_more_evaluations():
@@ -284,9 +303,9 @@ def test_a_warning_ends_some_rounds_after_the_harm():
 def test_harm_below_the_limit_gets_a_note_if_it_is_the_largest_sites():
     run = refitted_run(sites())
     for _ in range(3):
-        play_with(run, {0: 0.015, 1: 0.015})
+        play_with(run, {0: 0.015})
     (note,) = doubt_notes([run.last], str)
-    assert note.startswith("0 is the largest member, and raises the others' loss a little: by 0.9%")
+    assert note.startswith("0 is the largest member, and raises the others' loss: its harm is 0.9%")
 
 
 @pytest.mark.parametrize(
@@ -309,15 +328,18 @@ def test_harm_is_the_smaller_rise_over_the_share_and_the_first_loss(first, loss,
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "harm"),
+    ("before", "after", "may_drift", "harm"),
     [
-        pytest.param(0.2, 0.215, 0.0, id="a small pull at a good model"),
-        pytest.param(0.2, 0.23, 0.04, id="a large one"),
-        pytest.param(1.0, 1.015, 0.06, id="the small one at a useless model"),
-        pytest.param(1.05, 1.01, -0.01, id="undoing the first weights is no help"),
-        pytest.param(1.0, 0.96, -0.16, id="help"),
+        pytest.param(0.6, 0.57, True, 0.01, id="drift"),
+        pytest.param(0.6, 0.545, True, 0.04, id="a little more than drift"),
+        pytest.param(0.6, 0.5, True, 0.08, id="wrong labels"),
+        pytest.param(-0.4, -0.4, True, 0.08, id="a model that is reversed already"),
+        pytest.param(0.6, np.nan, True, 0.08, id="constant outputs"),
+        pytest.param(0.6, 0.57, False, 0.08, id="a harmful member"),
     ],
 )
-def test_tolerance_and_help_follow_the_gain_over_the_null_loss(before, after, harm):
-    losses = [Evaluated(loss, 10, {"refitted_loss": loss, "null_loss": 1.0}) for loss in (1.0, before, after)]
-    assert harm_score(*losses, Trial(None, share=0.25, clipping=1, tolerance=0.1)) == round(-ONE * harm)
+def test_harm_counts_an_eighth_while_the_update_keeps_the_agreement(before, after, may_drift, harm):
+    evaluations = [
+        Evaluated(loss, 10, {"agreement": r}) for loss, r in [(1, 0), (0.5, before), (0.52, after)]
+    ]
+    assert harm_score(*evaluations, Trial(None, 0.25, clipping=1, may_drift=may_drift)) == round(-ONE * harm)

@@ -22,7 +22,7 @@ from ledgerfed.audit.results.network_harm import (
     doubt_notes,
     harm_warnings,
 )
-from ledgerfed.consensus.vector.harm import BACKGROUND, HARM, HARMFUL
+from ledgerfed.consensus.vector.harm import HARM, HARMFUL
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
@@ -148,8 +148,7 @@ def harm_in_words(verdict: Verdict) -> str | None:
     mean = f"the running mean of its harm is {measures[HARM] / ONE:.1%}"
     if verdict.admitted:
         return f"was admitted although its recent updates raised the others' loss: {mean}"
-    goal = f"{measures[BACKGROUND] / ONE:.1%}" if measures.get(BACKGROUND) else "0"
-    return f"raised the others' loss with its recent updates; {mean}, and must fall to {goal}"
+    return f"raised the others' loss with its recent updates; {mean}, and must fall to 0"
 
 
 def gaps_in_checks(

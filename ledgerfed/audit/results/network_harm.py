@@ -19,7 +19,7 @@ from typing import Final
 
 from ledgerfed.consensus.vector.doubts import CLIMBED
 from ledgerfed.consensus.vector.findings import SET_ASIDE
-from ledgerfed.consensus.vector.harm import BACKGROUND, HARM, HARMFUL, LIMIT
+from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT
 from ledgerfed.consensus.vector.plain.harm import HARMLESS, LAST_SCORE
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
@@ -90,13 +90,14 @@ def harm_warnings(manifests: Sequence[Manifest], name: Callable[[int], str]) -> 
 
 def doubt_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> Iterator[str]:
     """Yield the signs of harm that are too little for a warning, or point to no single member."""
-    newest = [dict(verdict.measures) for manifest in manifests[-1:] for verdict in manifest.verdicts]
-    if any(measures.get(BACKGROUND, 0) > 2 * LIMIT for measures in newest):
-        harming = [name(index) for index, measures in enumerate(newest) if measures.get(HARM, 0) > LIMIT]
-        yield (
-            f"several members raise the others' loss ({some_of(harming)}), so the gate allows more harm. The "
-            "model may overfit: set `patience`, or lower the learning rate. Otherwise check their labels"
-        )
+    for manifest in manifests[-1:]:
+        harms = {verdict.index: dict(verdict.measures).get(HARM, 0) for verdict in manifest.verdicts}
+        harming = [name(index) for index, harm in harms.items() if harm > NOTICEABLE]
+        if len(harming) > 1:
+            yield (
+                f"several members raise the others' loss ({some_of(harming)}). The model may overfit: set "
+                "`patience`, or lower the learning rate. Otherwise check their labels"
+            )
     yield from _large_site_notes(manifests, name)
 
 
@@ -104,9 +105,9 @@ def _large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str])
     """Yield what to check if the largest member does harm below the limit, or any by a plain loss."""
     for verdict in _largest(manifests[-1:]):
         measures = dict(verdict.measures)
-        if measures.get(HARM, 0) > measures.get(BACKGROUND, 0) + NOTICEABLE and not measures[HARMFUL]:
+        if measures.get(HARM, 0) > NOTICEABLE and not measures[HARMFUL]:
             yield (
-                f"{name(verdict.index)} is the largest member, and raises the others' loss a little: by "
+                f"{name(verdict.index)} is the largest member, and raises the others' loss: its harm is "
                 f"{measures[HARM] / ONE:.1%}, too little for a rejection. Its data may just "
                 "differ, but wrong labels can look the same; a cross-site evaluation tests for reversed ones"
             )

@@ -3,11 +3,8 @@
 A score is minus the harm that a validator measured (`tasks.network.clients.harm_scores`). Rules:
 1. An update's harm in a round is the lower median over 2f or more other validators, so more than f of them
    have found at least as much. In a committee of two or three, all others must have scored it.
-2. That harm, cut to the range from LEAST to MOST, makes a quarter of its author's running mean. A member
-   has **helped** once a harm of its own was below -LIMIT.
-3. A member is **harmful** once its mean exceeds the **background** by LIMIT, and until it is down to that.
-   The background is twice the mean that most members reach, or f + 1 that have helped, up to
-   MOST_BACKGROUND: when a model overfits or steps are noisy, honest updates do harm too.
+2. That harm, cut to the range from LEAST to MOST, makes a quarter of its author's running mean.
+3. A member is **harmful** once its mean exceeds LIMIT, and until it is down to 0.
 4. V8 rejects a harmful member's update, whatever its size, unless the members have exempted it by name.
 5. V7 rejects the update of a member that keeps climbing the loss (`consensus.vector.doubts`).
 6. Neither rejects the update that stands apart (`consensus.vector.apart`), if its loss is finite.
@@ -20,7 +17,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -36,22 +33,17 @@ from ledgerfed.consensus.vector.sizes import exempt
 from ledgerfed.consensus.vector.survey import Survey
 from ledgerfed.consensus.weights import influences
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.protocol.quorum import PAIR, at_least, faults_among
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.score import ONE, lower_median
 
 HARM: Final = "harm"
 HARMFUL: Final = "harmful"
-BACKGROUND: Final = "background"
-"""The measures with a member's Q16 running mean, with 1 while it is harmful, and with the background."""
-HELPED: Final = "helped"
-"""The measure with 1 for a member that has helped."""
+"""The measures with a member's Q16 running mean, and with 1 while it is harmful."""
 LIMIT: Final = ONE // 50
 LEAST: Final = -LIMIT // 2
 """Good rounds buy little credit for a harmful one."""
 MOST: Final = 8 * LIMIT
 """One bad round is enough for a rejection, and is made up for in six good ones."""
-MOST_BACKGROUND: Final = 5 * LIMIT
-"""It leaves the limit below MOST, so lasting ruin is always found."""
 
 
 def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> Findings:
@@ -59,9 +51,7 @@ def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> 
     against = doubts(given, seen)
     harms = {index: _harm_in_round(given, index) for index in against}
     means = {index: _running_mean(given, index, harm) for index, harm in harms.items()}
-    helped = {index for index, harm in harms.items() if _has_helped(given, index, harm)}
-    background = _background(means, helped)
-    over_limit = {index for index, mean in means.items() if mean > background + _limit(given, index)}
+    over_limit = {index for index, mean in means.items() if mean > _limit(given, index)}
     harmful = over_limit - exempt(given)  # rule 4
     climbing = {index for index, doubt in against.items() if doubt.is_no_descent}  # rule 5
 
@@ -69,7 +59,7 @@ def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> 
     if spared is not None and harms[spared] == ONE:
         spared = None
     suspects = [index for index in harmful | climbing if index != spared]
-    suspects.sort(key=lambda index: (index not in climbing, index in helped, -means[index], index))
+    suspects.sort(key=lambda index: (index not in climbing, -means[index], index))
     rejected = _minority(given, seen, suspects)
 
     verdicts = {}
@@ -80,8 +70,6 @@ def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> 
             CLIMBED: against[index].climbed,
             HARM: means[index],
             HARMFUL: int(index in over_limit),
-            HELPED: int(index in helped),
-            BACKGROUND: background,
             WAITED: waited(given, index) if harms[index] is None else 0,
         }
         if harms[index] is None:  # too few scores allow no longer update
@@ -98,7 +86,7 @@ def findings(given: RoundInput, seen: Survey, scorer_weights: ScorerWeights) -> 
 def kept_record(given: RoundInput, index: int) -> dict[str, int]:
     """Return the measures that a member keeps in a round in which the gates do not judge it (rule 8)."""
     last = last_measures(given, index)
-    return {name: last[name] for name in (HARM, HARMFUL, HELPED, WAITED) if name in last}
+    return {name: last[name] for name in (HARM, HARMFUL, WAITED) if name in last}
 
 
 def _harm_in_round(given: RoundInput, index: int) -> int | None:
@@ -116,19 +104,6 @@ def _running_mean(given: RoundInput, index: int, harm: int | None) -> int:
     """Return a member's mean with this round's harm (rule 2)."""
     mean = last_measures(given, index).get(HARM, 0)
     return mean if harm is None else (3 * mean + max(LEAST, min(MOST, harm))) // 4
-
-
-def _has_helped(given: RoundInput, index: int, harm: int | None) -> bool:
-    return bool(last_measures(given, index).get(HELPED)) or (harm is not None and harm < -LIMIT)
-
-
-def _background(means: Mapping[int, int], helped: Collection[int]) -> int:
-    """Return the harm that counts against nobody (rule 3); of a pair, neither is a measure for the other."""
-    if len(means) <= PAIR:
-        return 0
-    credited = sorted((mean if index in helped else 0 for index, mean in means.items()), reverse=True)
-    reached_by_honest = max(lower_median(list(means.values())), credited[max(1, faults_among(len(means)))])
-    return max(0, min(MOST_BACKGROUND, 2 * reached_by_honest))
 
 
 def _limit(given: RoundInput, index: int) -> int:

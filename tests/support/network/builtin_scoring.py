@@ -17,6 +17,7 @@ def require_scoring_metrics(client):
     assert 0 < refitted < min(loss, shifted)
     assert shifted != pytest.approx(loss, rel=0.01)
     assert refitted < metrics["null_loss"]
+    assert metrics["agreement"] > 0
     assert metrics["refitted_loss"] == pytest.approx(refitted, rel=1e-4)
     _, rows, metrics = client.evaluate(weights, config | {"cross_site": True})
     assert rows == min(500, examples + held_out)

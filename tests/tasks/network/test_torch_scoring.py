@@ -67,6 +67,7 @@ def test_the_refitted_loss_is_the_least_over_the_last_bias(torch):
         assert scored == evaluate(client, scoring=True), name
         assert scored[2].pop("refitted_loss") == pytest.approx(least, rel=5e-5), name
         null = scored[2].pop("null_loss")
+        assert -1 < scored[2].pop("agreement") < 1, name
         assert scored == evaluate(client), name
         assert layers[0].weight.grad is None
         assert -1 < evaluate(client, cross_site=True)[2]["agreement"] < 1, name

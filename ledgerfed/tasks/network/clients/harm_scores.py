@@ -9,11 +9,12 @@ with a refitted offset for each output rises only for the second. Rules:
    pretrained model would make the gate too strict, and a target far from zero would make it blind.
 4. The rise is the smaller of those of the plain and of the refitted loss, over the share. Offsets make up
    for at most MOST_REFITTED units: more is no other event rate, but an error such as another unit.
-5. If the author has helped before, the share TOLERANCE of the model's gain over the null loss is taken off a
-   rise: a site with other inputs first improves the model, and then pulls it its own way. No fall counts as
-   help unless it ends below the null loss, since wrong labels also undo the noise of the first weights.
-6. The harm is what remains, in units. The score is minus the harm.
-7. A harmful member's update gets neither clipping nor tolerance. Both grow as the model converges without
+5. The harm is that rise, in units. The score is minus the harm.
+6. Honest updates raise the others' loss too, through client drift and overfitting. They change the model's
+   calibration, whereas wrong labels destroy its discrimination. So harm counts in full only as far as the
+   update, over its share, takes more than DRIFT of the agreement. Otherwise it counts for MISCALIBRATION.
+   An update that points back at the first model, as a stale model's does, is no drift.
+7. A harmful member's update gets neither clipping nor that discount. Both grow as the model converges without
    it, so it would seem mended.
 8. A validator that has joined or restarted evaluates the first model in place of one update.
 
@@ -28,14 +29,15 @@ from typing import Final
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.round_input import Candidate, last_measures
+from ledgerfed.consensus.vector.apart import HOSTILE
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.harm import HARMFUL, HELPED, LEAST
+from ledgerfed.consensus.vector.harm import HARMFUL
 from ledgerfed.consensus.vector.lot import by_lot
 from ledgerfed.consensus.vector.sizes import exempt, ordinary_size, overclaims
 from ledgerfed.consensus.vector.survey import Survey
 from ledgerfed.consensus.vector.weights import Leeway, clipping
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS, Evaluated
+from ledgerfed.tasks.network.clients.learner import AGREEMENT, NULL_LOSS, REFITTED_LOSS, Evaluated
 
 SCORED: Final = 2
 LARGEST_SHARE: Final = 1 / 3
@@ -43,7 +45,10 @@ LARGEST_SHARE: Final = 1 / 3
 MOST_NULL_LOSSES: Final = 4
 """An untrained model of ten classes has 3.3 at a validator that holds two of them."""
 MOST_REFITTED: Final = 2
-TOLERANCE: Final = 0.1
+DRIFT: Final = 0.3
+"""Honest sites seldom take more of the agreement, and reversed labels mostly take over half."""
+MISCALIBRATION: Final = 1 / 8
+"""A ruinous scale or offset leaves the agreement as it is, and still reaches the limit."""
 LARGEST_HARM: Final = 0.25
 """Honest scores then lie within the distance that costs a validator no reputation."""
 
@@ -57,12 +62,12 @@ class FirstModel:
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """An update that is due for a score, with its `share` of the examples, `clipping` and `tolerance`."""
+    """An update that is due for a score, with its `share` of the examples; `may_drift` allows rule 6."""
 
     candidate: Candidate
     share: float
     clipping: float
-    tolerance: float
+    may_drift: bool
 
 
 def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
@@ -83,10 +88,10 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
         is_harmful = record.get(HARMFUL) and index not in exempt(given)
         share = min(LARGEST_SHARE, sizes[index] / sum(sizes.values()))
         if is_harmful:  # rule 7
-            trials.append(Trial(candidates[index], share, clipping=1.0, tolerance=0.0))
+            trials.append(Trial(candidates[index], share, clipping=1.0, may_drift=False))
         else:
-            tolerance = TOLERANCE if record.get(HELPED) else 0.0
-            trials.append(Trial(candidates[index], share, clipping=clips[index] / ONE, tolerance=tolerance))
+            may_drift = seen.bearings[index].cosine > HOSTILE
+            trials.append(Trial(candidates[index], share, clipping=clips[index] / ONE, may_drift=may_drift))
     return trials
 
 
@@ -96,16 +101,15 @@ def harm_score(first: Evaluated, before: Evaluated, after: Evaluated, trial: Tri
         return -ONE
     unit = abs(first.loss) or abs(before.loss) or abs(after.loss)
     null_loss = before.metrics.get(NULL_LOSS, 0.0)
-    has_null_loss = isfinite(null_loss) and null_loss > 0
-    if has_null_loss:
+    if isfinite(null_loss) and null_loss > 0:
         unit = min(max(unit, null_loss), MOST_NULL_LOSSES * null_loss)
     refitted_before, refitted_after = _refitted_loss(before, unit), _refitted_loss(after, unit)
     rise = min(after.loss - before.loss, refitted_after - refitted_before) / trial.share
-    if has_null_loss and rise > 0:
-        rise = max(0.0, rise - trial.tolerance * max(0.0, null_loss - refitted_before))
     harm = rise / unit if rise else 0.0
-    if has_null_loss and refitted_after >= null_loss:
-        harm = max(harm, LEAST / ONE)
+    agreement = before.metrics.get(AGREEMENT, nan)
+    beyond_drift = (agreement - after.metrics.get(AGREEMENT, nan)) / trial.share - DRIFT * agreement
+    if harm > 0 and trial.may_drift and isfinite(beyond_drift):  # rule 6
+        harm = min(harm, max(beyond_drift, MISCALIBRATION * harm))
     return round(-ONE * max(-LARGEST_HARM, min(LARGEST_HARM, harm)))
 
 

@@ -17,6 +17,8 @@ REFITTED_LOSS: Final = "refitted_loss"
 """The metric with the loss after an offset for each output has been fitted to the evaluated examples."""
 NULL_LOSS: Final = "null_loss"
 """The metric with the loss of such offsets alone: the entropy of the labels, or the targets' variance."""
+AGREEMENT: Final = "agreement"
+"""The metric with the correlation of predictions and targets."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

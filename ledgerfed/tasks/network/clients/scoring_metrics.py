@@ -14,12 +14,11 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tasks.network.clients import offsets
 from ledgerfed.tasks.network.clients.client_calls import Array, Metrics, as_array
-from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS
+from ledgerfed.tasks.network.clients.learner import AGREEMENT, NULL_LOSS, REFITTED_LOSS
 
 OutputKind: TypeAlias = Literal[
     "logits", "probabilities", "multilabel_logits", "multilabel_probabilities", "values"
 ]
-AGREEMENT: Final = "agreement"
 CROSS_SITE_ROWS: Final = 500
 """On so many rows at most, a client evaluates another site's own model."""
 NEGLIGIBLE: Final = 1e-6

@@ -13,8 +13,8 @@ from typing import Annotated, Final
 
 from ledgerfed.errors import FitError
 from ledgerfed.protocol.document import Record
-from ledgerfed.tasks.network.clients.learner import NULL_LOSS, REFITTED_LOSS, Learner, Vector
-from ledgerfed.tasks.network.clients.scoring_metrics import AGREEMENT, CROSS_SITE_ROWS, NEGLIGIBLE
+from ledgerfed.tasks.network.clients.learner import AGREEMENT, NULL_LOSS, REFITTED_LOSS, Learner, Vector
+from ledgerfed.tasks.network.clients.scoring_metrics import CROSS_SITE_ROWS, NEGLIGIBLE
 
 CROSS_SITE: Final = {"cross_site": True}
 """What the clients' `config` has throughout."""

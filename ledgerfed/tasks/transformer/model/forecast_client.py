@@ -98,7 +98,7 @@ class ForecastClient:
         with torch.no_grad():
             forecasts, targets = self._forward(windows.batch(origins))
         metrics = {}
-        if config.get("cross_site"):
+        if config.get("scoring") or config.get("cross_site"):
             metrics = masked_agreement_metric(forecasts.numpy(), targets.numpy(), ~targets.isnan().numpy())
         if config.get("scoring"):
             metrics |= refit_metrics(_loss, [(forecasts, targets)], Link.VALUES)

@@ -110,7 +110,7 @@ class RiskClient:
         with torch.no_grad():
             logits = self._forward(scored.inputs)
         rows, metrics = scored.cohort.rows(self._basis), {}
-        if config.get("cross_site"):
+        if config.get("scoring") or config.get("cross_site"):
             metrics = masked_agreement_metric(logits.sigmoid().numpy(), rows.events, rows.at_risk > 0)
         if config.get("scoring"):
             metrics |= refit_metrics(_loss, [(logits, _outcomes(rows))], Link.LABEL_LOGITS)
