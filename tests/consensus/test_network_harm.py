@@ -295,7 +295,7 @@ def test_a_warning_ends_some_rounds_after_the_harm():
         play_with(run, {0: harm})
         manifests.append(run.last)
     assert [warning.rounds for warning in harm_warnings(manifests[:4], str)] == [(1, 2, 3, 4)]
-    assert "(up to round 6), by up to 4.0%" in harm_warnings(manifests[:24], str)[0].text
+    assert "(up to round 6), with a mean harm of up to 4.0%" in harm_warnings(manifests[:24], str)[0].text
     assert "among them its newest" in harm_warnings(manifests[:24], str)[0].text
     assert harm_warnings(manifests, str) == ()
 

@@ -128,7 +128,7 @@ def credit_notes(manifests: Sequence[Manifest], name: Callable[[int], str], reme
         yield from _each(unearned, name, f"earned {lost} in {{}}: its update had {why}. {REMEDIES[why]}")
     excused = Counter(v.index for v in verdicts if was_excused(v))
     yield from _each(excused, name, f"was admitted in {{}} {AS_UNLIKE}")
-    claims = ((v.index, Claim.of(v)) for v in verdicts)
+    claims = ((v.index, Claim.of(v)) for v in verdicts if why_unearned(v) != NOTHING_NEW)
     short = [(index, claim) for index, claim in claims if claim is not None and claim.is_short]
     if newest := dict(short):
         rounds = Counter(index for index, _ in short).most_common()

@@ -19,7 +19,7 @@ from typing import Final
 
 from ledgerfed.consensus.vector.doubts import CLIMBED
 from ledgerfed.consensus.vector.findings import SET_ASIDE
-from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT
+from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT, MOST
 from ledgerfed.consensus.vector.plain.harm import HARMLESS, LAST_SCORE
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
@@ -41,6 +41,7 @@ _CHECK: Final = (
     "Check its labels or its target's unit, the scaling of its inputs and its learning rate; a client of its "
     "own must keep the order of classes, and train from the parameters that it gets"
 )
+_ELSEWHERE: Final = "A fault at a larger member can cause this too"
 _EXEMPTION: Final = "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)"
 _FOR_ANOTHER_RATE: Final = (
     f"If it just has another event rate, let each client's `evaluate` return {REFITTING_CALL}, "
@@ -96,7 +97,7 @@ def doubt_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> It
         if len(harming) > 1:
             yield (
                 f"several members raise the others' loss ({some_of(harming)}). The model may overfit: set "
-                "`patience`, or lower the learning rate. Otherwise check their labels"
+                "`patience`, or lower the learning rate. Otherwise check all members' labels and units"
             )
     yield from _large_site_notes(manifests, name)
 
@@ -182,11 +183,11 @@ def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str, f
         )
     if 2 * sum(verdict.reason is Reason.REVERSED for verdict in against) > len(against) or not harm:
         finding = f"{name} sent updates that point against the others' {rounds}, with a harm of {harm:.1%}"
-        return f"{finding}; {fate}. {_CHECK}. A fault at a larger member can cause this too"
+        return f"{finding}; {fate}. {_CHECK}. {_ELSEWHERE}"
     if HARM in dict(against[-1].measures):
         finding = (
-            f"{name} raised the other members' loss {rounds}, by up to {harm:.1%} of the first model's loss "
-            f"for a whole update (the limit is {LIMIT / ONE:.0%})"
+            f"{name} raised the other members' loss {rounds}, with a mean harm of up to {harm:.1%} "
+            f"(the limit is {LIMIT / ONE:.0%}, and a round counts for at most {MOST / ONE:.0%})"
         )
     else:
         finding = f"{name} left the other members' loss up to {harm:.0%} above an ordinary update's {rounds}"
@@ -194,5 +195,5 @@ def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str, f
     if all(verdict.admitted for verdict in against):
         return f"{text}. It may also hold data that no other member has"
     if HARM in dict(against[-1].measures):
-        return f"{text}. If its data just differ, the members can {_EXEMPTION}"
+        return f"{text}. {_ELSEWHERE}. If its data just differ, the members can {_EXEMPTION}"
     return f"{text}. {_FOR_ANOTHER_RATE}"

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, FitError
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.network_sizes import approves_sizes
@@ -105,7 +105,12 @@ class NetworkTraining(VectorTask):
         ):
             return named
         with loading(site.client, site.tell), client_worker(site.home, site.client) as worker:
-            examples = worker.num_examples
+            worker.start()
+            try:
+                examples = worker.num_examples
+            except FitError as error:  # a client may know it only after its first `fit`
+                site.tell("warning", f"{error}; so this member states no size, unless you give --size")
+                return None
         return DeclaredSize(require_size("the client's num_examples", examples)) if examples else None
 
     def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:

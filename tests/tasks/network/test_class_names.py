@@ -12,12 +12,14 @@ from support.network import flower_apps as apps
 import ledgerfed as lf
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.runtime.progress import CallbackReporter
+from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.tasks.network.clients.class_names import read_class_names, require_same_classes
 from ledgerfed.tasks.network.clients.clients import basis_of
 from ledgerfed.tasks.network.clients.flower.hosting import AppMember, HostedApp
 from ledgerfed.tasks.network.clients.worker import WorkerClient
 from ledgerfed.tasks.network.own_learners import client_learners, client_worker
+from ledgerfed.tasks.network.settings import NetworkDecisions
 
 SOURCE = """
 import numpy as np
@@ -145,6 +147,17 @@ def test_a_node_reads_names_size_and_metrics_from_its_worker(tmp_path):
     with load(examples={"trainset": 2}) as learners:
         assert learners.workers[0].num_examples is None
     assert sum("the client states none" in str(event) for event in events) == 1
+
+
+@pytest.mark.integration
+def test_a_client_whose_num_examples_raises_states_no_size_and_is_told_so(tmp_path):
+    late = "class Late(Client):\n    num_examples = property(lambda _: len(None), lambda *_: None)\n"
+    (tmp_path / "client.py").write_text(SOURCE + late)
+    basis, events = basis_of({"0": np.zeros(2)})[0], []
+    client = OwnClient(client="client.py:Late", workdir=str(tmp_path))
+    site = SimpleNamespace(home=tmp_path, client=client, tell=CallbackReporter(events.append))
+    assert task_named("network").stake(site, NetworkDecisions(name="net", members=4).to_found(basis)) is None
+    assert "states no size, unless you give --size" in events[-1].detail
 
 
 @apps.needs_flower

@@ -134,6 +134,15 @@ def test_cross_site_rows_are_drawn_from_all_data_of_every_form(torch):
         assert (loss, examples, metrics["agreement"]) == pytest.approx((2000, 500, -1), rel=1e-3)
 
 
+def test_a_mean_and_a_variance_for_one_target_give_no_agreement_and_no_warning(torch, caplog):
+    def loss(outputs, y):
+        return torch.nn.functional.gaussian_nll_loss(outputs[:, 0], y, outputs[:, 1].exp())
+
+    client = lf.TorchClient(torch.nn.Linear(3, 2), (torch.randn(40, 3), torch.randn(40)), loss=loss)
+    assert evaluate(client, scoring=True)[2].keys() == {"refitted_loss", "null_loss"}
+    assert not caplog.records
+
+
 def test_num_examples_is_what_fit_returns(torch):
     data, pair = torch.utils.data, (torch.randn(50, 2), torch.randn(50))
     rows = data.TensorDataset(*pair)

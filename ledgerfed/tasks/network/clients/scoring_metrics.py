@@ -92,6 +92,8 @@ def scoring_metrics(
 
 def agreement_metric(predicted: Array, targets: Array) -> Metrics:
     """Return the correlation of two tables [rows, outputs] as a metric; nothing if it is undefined."""
+    if not targets.size:
+        return {}
     if not all(np.isfinite(table).all() and np.ptp(table, axis=0).any() for table in (predicted, targets)):
         return {}
     predicted, targets = predicted - predicted.mean(0), targets - targets.mean(0)

@@ -87,7 +87,7 @@ def batch_agreement_metric(loss: Loss, batches: Sequence[Batch]) -> Metrics:
     axis = find_axis(batches)
     link = find_link(loss, batches, axis)
     has_class_numbers = batches[0][0].numel() != batches[0][1].numel()
-    if has_class_numbers and link is Link.VALUES:  # such as quantiles, or an embedding
+    if has_class_numbers and (link is Link.VALUES or batches[0][1].is_floating_point()):  # such as quantiles
         return {}
     outputs, targets = _tables(batches, axis)
     return agreement_metric(link.predict(torch.from_numpy(outputs)).numpy(), targets)
