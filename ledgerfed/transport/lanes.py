@@ -63,13 +63,14 @@ class LaneEnd(Protocol):
 class Answerers:
     """Answers the requests of one lane; a thread starts only when a request needs it."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, at_once: int = MAX_AT_ONCE) -> None:
+        self._at_once = at_once
         self._places: dict[int, threading.Semaphore] = {}
         self._pool = ThreadPoolExecutor(ANSWERERS, name)
 
     def submit(self, sender: int, answer: Callable[[], None]) -> None:
         """Let a thread call `answer`, unless all places of this sender are taken, or the lane is closed."""
-        places = self._places.setdefault(sender, threading.Semaphore(MAX_AT_ONCE))
+        places = self._places.setdefault(sender, threading.Semaphore(self._at_once))
         if places.acquire(blocking=False):
             with suppress(RuntimeError):  # closed meanwhile
                 self._pool.submit(answer).add_done_callback(lambda _: places.release())

@@ -165,16 +165,16 @@ class StudyTransport(NodeTransport):
             with suppress(VerificationError):  # a faulty member's, or a stranger's
                 yield self._place_of(author), self._open(_ANSWER, author, sealed)
 
-    def _ask(
-        self, peer: int, protocol: str, data: bytes, ask: Callable[[int, str, bytes, int], bytes]
-    ) -> bytes:
+    def _ask(self, peer: int, protocol: str, data: bytes, ask: Callable[..., bytes]) -> bytes:
         address = self._address_of(peer)
         seat = self._present().get(address)
         if seat is None or self.only_answers:
             raise WaitTimeoutError(f"peer {peer} is no member of the study any more; ask another")
         question = self._question(address, protocol, data)
         try:
-            return self._open(_ANSWER, address, ask(seat, self._lane, question, self._links.index))
+            subject = _framed(Message(protocol, self._index, data))
+            sealed = ask(seat, self._lane, question, self._links.index, subject=subject)
+            return self._open(_ANSWER, address, sealed)
         except (WaitTimeoutError, VerificationError) as error:
             raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another") from error
 

@@ -53,15 +53,16 @@ STUCK_SECONDS: Final = 0.5
 PAUSE_SECONDS: Final = 4.0
 """TCP sends a lost segment again after 0.2 s at least, and doubles that: the fourth try comes after 3 s."""
 SLOW_SECONDS: Final = 5.0
-"""zenoh's default; a link of 10 Mbit/s carries 6 MB in it."""
+"""zenoh's default. It bounds how long a neighbour that trickles holds up others; `pieces` never wait."""
 LEASE_SECONDS: Final = 4.0
 """A neighbour that has sent nothing for so long counts as gone."""
 SHORT_BYTES: Final = 1 << 13
 """Messages up to this size take long to fill a link."""
 PARTING_SECONDS: Final = 2.0
 """How long a session that is to be closed waits for the end of its links."""
-RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 960.0
+RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 120.0
 """After so long without any message the node reconnects; then after twice as long, and so on."""
+_FIRST: Final = "first"
 _SETTINGS: Final = {
     "mode": "router",  # peers do not pass messages on
     "connect/exit_on_failure": False,
@@ -72,6 +73,8 @@ _SETTINGS: Final = {
     "scouting/gossip/autoconnect": {"router": [], "peer": []},
     "transport/shared_memory/enabled": False,
     "transport/link/rx/max_message_size": MAX_MESSAGE_BYTES + (1 << 16),
+    "transport/link/tx/queue/size/data": 16,  # zenoh's most: batches of 64 kB, allocated when needed
+    "transport/link/tx/queue/size/data_low": 16,
 }
 _OF_CLIENT: Final = {"mode": "client", "connect/exit_on_failure": True, "connect/timeout_ms": 20_000}
 """A client opens only once it is connected; else the node becomes a router, which does not wait."""
@@ -172,16 +175,19 @@ class Wire:
         handler: Any = None,
         *,
         is_bulk: bool = False,
+        first_bytes: int | None = None,
     ) -> Any:
         """Ask one node or EVERYONE; return the replies as they come, or pass them to `handler`.
 
-        A reply has the priority of its question, which is low if it `is_bulk`.
+        A reply has the priority of its question, which is low if it `is_bulk`. The receiver reads
+        `first_bytes` with `first_bytes_of`.
         """
+        parameters = "" if first_bytes is None else f"?{_FIRST}={first_bytes}"
         self._expect_stalls(len(data))
         with nullcontext() if is_bulk else self._waits.noted(), self._surviving(session := self._session):
             if session is not None:
                 return session.get(
-                    f"{self._nodes}/{'*' if receiver == EVERYONE else receiver}/*",
+                    f"{self._nodes}/{'*' if receiver == EVERYONE else receiver}/*{parameters}",
                     handler,
                     target=zenoh.QueryTarget.ALL,  # whoever claims the key first is not believed
                     consolidation=zenoh.ConsolidationMode.NONE,
@@ -343,6 +349,14 @@ class Wire:
             if session is self._session and session is not self._poisoned:
                 self._poisoned = session
                 _log.warning("the links to members failed; connecting again: %s", error)
+
+
+def first_bytes_of(query: zenoh.Query) -> int | None:
+    """Return how long the first piece of the answer may be; None: the asker takes only whole answers."""
+    try:
+        return max(0, int(query.parameters.get(_FIRST) or ""))
+    except ValueError:
+        return None
 
 
 def _listeners(url: str) -> list[str]:

@@ -4,6 +4,7 @@ No node on the way is trusted, neither members nor relays. Rules:
 - every message, request and answer is signed with its sender's node key, and accepted once (`peer_tracker`);
 - messages are sent from a bounded queue, so that no link delays the node's own work;
 - at most MAX_AT_ONCE requests of a member are answered at the same time, and its unread messages are limited;
+- long answers travel in pieces, so that they fill no link (`pieces`);
 - each study has a lane of its own, with these limits for itself (`lanes`);
 - all members are asked regularly to introduce themselves. Their answers show which are silent, how long each
   takes, and where each listens, so a node that knows one address finds the others;
@@ -16,7 +17,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -37,6 +38,7 @@ from ledgerfed.errors import (
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.released import keep_released
 from ledgerfed.transport.crowd import CROWD, crowd_factor, version_of
 from ledgerfed.transport.envelope import (
@@ -54,10 +56,11 @@ from ledgerfed.transport.links import DYNAMIC, Links
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.peer import TLS, Peer, Signs, twin_at
 from ledgerfed.transport.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
+from ledgerfed.transport.pieces import FIRST_BYTES, PIECE, FlowControl, Transfer, Unfinished, serve_piece
 from ledgerfed.transport.tunnel.address import is_one_port, place_of
 from ledgerfed.transport.tunnel.services import open_pins
 from ledgerfed.transport.tunnelled_links import tunnels_of
-from ledgerfed.transport.wire import Plan, Wire
+from ledgerfed.transport.wire import Plan, Wire, first_bytes_of
 from ledgerfed.version import EARLIER
 
 if TYPE_CHECKING:
@@ -77,6 +80,10 @@ _IF_LISTENING: Final = b"\0"
 """Before a hello's age, it says that only a member that listens need answer."""
 SETTLE_SECONDS: Final = 0.15
 """The time until a new link can be used: zenoh computes routes after a tenth of a second."""
+PIECES_AT_ONCE: Final = 32
+"""A member's requests for pieces that may wait for their answers; they are of all lanes."""
+_TOTAL_BYTES: Final = 4
+"""A first piece has the whole answer's length after its signature, which covers it."""
 _ANSWER: Final = b"ledgerfed answer "
 
 
@@ -114,6 +121,8 @@ class ZenohTransport(NodeTransport):
         self._closed, self._news, self._met = threading.Event(), threading.Event(), threading.Event()
         self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
         self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
+        self._flow, self._piece_answerers = FlowControl(), Answerers(f"pieces of {index}", PIECES_AT_ONCE)
+        self._offered, self._interrupted = Unfinished[bytes](), Unfinished[Transfer]()
         root = f"ledgerfed/{federation.chain_id}/{federation.contract.hex()}"
         self._wire = Wire(root, index, self._hear, self._news.set)
         self._wire.follow(self._plan())
@@ -136,6 +145,7 @@ class ZenohTransport(NodeTransport):
             thread.join()
         self._wire.close()
         self._answerers.close()
+        self._piece_answerers.close()
         for lane in tuple(self._lanes):
             self.close_lane(lane)
 
@@ -221,34 +231,94 @@ class ZenohTransport(NodeTransport):
             )
         self._outbox.put(topic, data, receiver)
 
-    def request(self, peer: int, protocol: str, data: bytes, _sender: int) -> bytes:
-        """Ask one peer and return its answer; WaitTimeoutError: there is none, now or a moment ago."""
+    def request(self, peer: int, protocol: str, data: bytes, _sender: int, *, subject: bytes = b"") -> bytes:
+        """Ask one peer and return its answer; WaitTimeoutError: there is none, now or a moment ago.
+
+        A long answer that takes more than REQUEST_SECONDS is continued by the next request with the same
+        data, or with the same `subject` if the data is encrypted anew each time.
+        """
         if self._peers.is_silent(peer):
             raise WaitTimeoutError(f"peer {peer} has not answered lately; ask another")
-        for member, answer in self._ask(peer, protocol, data):
-            if member == peer:
-                return answer
-        raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another")
 
-    def request_bulk(self, peer: int, protocol: str, data: bytes, _sender: int, seconds: float) -> bytes:
+        def begin() -> Transfer | None:
+            answers = self._ask(peer, protocol, data, int(self._stretched(FIRST_BYTES)))
+            return next((transfer for member, transfer in answers if member == peer), None)
+
+        answer = self._fetch(peer, protocol, subject or data, begin, REQUEST_SECONDS)
+        if answer is None:
+            raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another")
+        return answer
+
+    def request_bulk(
+        self, peer: int, protocol: str, data: bytes, _sender: int, seconds: float, *, subject: bytes = b""
+    ) -> bytes:
         """Ask one peer for a long answer, which other messages overtake; WaitTimeoutError: none in time.
 
-        The peer does not count as silent then: the link may only be full.
+        The peer does not count as silent then: the link may only be full. The error comes early if no way
+        leads to the peer any more. The answer is continued as in `request`.
         """
+
+        def begin() -> Transfer | None:
+            with self._flow.transferring():
+                return self._ask_piece(peer, protocol, data, self._flow.size(peer), self._stretched(seconds))
+
+        answer = self._fetch(peer, protocol, subject or data, begin, seconds)
+        if answer is None:
+            raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r} in {seconds:g} s; ask another")
+        return answer
+
+    def _fetch(
+        self, peer: int, protocol: str, subject: bytes, begin: Callable[[], Transfer | None], seconds: float
+    ) -> bytes | None:
+        """Continue an interrupted transfer, or `begin` one; return the answer if it is whole in time."""
+        deadline = time.monotonic() + self._stretched(seconds)
+        member, request = self._peers.peers[peer].address, keccak(protocol.encode() + b"\0" + subject)
+        transfer = self._interrupted.take(member, request)
+        if transfer is None or not self._pull(peer, transfer, deadline):
+            transfer = begin()
+            if transfer is None or not self._pull(peer, transfer, deadline):
+                return None
+        if transfer.missing:
+            self._interrupted.keep(member, request, transfer, len(transfer.received))
+            return None
+        return bytes(transfer.received)
+
+    def _pull(self, peer: int, transfer: Transfer, deadline: float) -> bool:
+        """Add pieces until one fails or the time is over; return False if the peer has given it up."""
+        with self._flow.transferring():
+            while transfer.missing and (left := deadline - time.monotonic()) > 0:
+                if self._closed.wait(self._flow.reserve_turn(peer)):
+                    break
+                size = self._flow.size(peer)
+                piece = self._ask_piece(peer, PIECE, transfer.question(size), size, max(left, HELLO_SECONDS))
+                if piece is None:
+                    break
+                if len(piece.received) != min(size, transfer.missing):
+                    return False
+                transfer.received += piece.received
+        return True
+
+    def _ask_piece(self, peer: int, protocol: str, data: bytes, size: int, seconds: float) -> Transfer | None:
+        """Return up to `size` bytes of a peer's answer, at low priority; None if it gives none."""
         credentials, digest = self._seal(Kind.REQUEST, protocol, peer, data)
-        for reply in self._wire.get(peer, data, credentials, self._stretched(seconds), is_bulk=True):
+        asked = time.monotonic()
+        for reply in self._wire.get(peer, data, credentials, seconds, is_bulk=True, first_bytes=size):
             with suppress(LedgerFedError):
-                member, answer = self._authentic(reply, digest, protocol)
+                member, piece = self._authentic(reply, digest, protocol)
                 if member == peer:
-                    return answer
-        raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r} in {seconds:g} s; ask another")
+                    took = time.monotonic() - asked
+                    self._flow.note_piece(peer, asked=size, received=len(piece.received), seconds=took)
+                    return piece
+        return None
 
     def request_all(self, protocol: str, data: bytes, _sender: int) -> Iterator[tuple[int, bytes]]:
         """Ask all others at once; yield (peer, answer) as answers arrive, without empty ones.
 
         Every peer's answer is transmitted, so request more than a few kilobytes from one peer alone.
         """
-        return self._ask(EVERYONE, protocol, data)
+        for member, answer in self._ask(EVERYONE, protocol, data):
+            if not answer.missing:
+                yield member, bytes(answer.received)
 
     def _seal(self, kind: Kind, topic: str, receiver: int, data: bytes) -> tuple[bytes, bytes]:
         """Return the signed envelope of a message, and the digest that an answer to it must name."""
@@ -271,13 +341,15 @@ class ZenohTransport(NodeTransport):
         """Return a time-out for this number of members: among many, a node may be busy for long."""
         return seconds * crowd_factor(len(self._peers.peers))
 
-    def _ask(self, receiver: int, protocol: str, data: bytes) -> Iterator[tuple[int, bytes]]:
+    def _ask(
+        self, receiver: int, protocol: str, data: bytes, first_bytes: int | None = None
+    ) -> Iterator[tuple[int, Transfer]]:
         """Yield (peer, answer) as answers arrive, until all have come or the time-out is over."""
         credentials, digest = self._seal(Kind.REQUEST, protocol, receiver, data)
         asked, seconds = time.monotonic(), min(self._peers.answer_timeout(receiver), REQUEST_SECONDS)
-        if len(self._peers.peers) >= CROWD:
+        if len(self._peers.peers) >= CROWD or self._flow.is_busy:
             seconds = max(seconds, self._stretched(HELLO_SECONDS))
-        for reply in self._wire.get(receiver, data, credentials, seconds):
+        for reply in self._wire.get(receiver, data, credentials, seconds, first_bytes=first_bytes):
             with suppress(LedgerFedError):
                 yield self._authentic(reply, digest, protocol)
         in_time = time.monotonic() - asked < seconds
@@ -286,14 +358,19 @@ class ZenohTransport(NodeTransport):
         if not in_time and not is_crowd:
             self._greet(receiver)  # who was only slow is heard again at once
 
-    def _authentic(self, reply: zenoh.Reply, digest: bytes, protocol: str) -> tuple[int, bytes]:
+    def _authentic(self, reply: zenoh.Reply, digest: bytes, protocol: str) -> tuple[int, Transfer]:
         """Return sender and content of an answer; LedgerFedError: no member has signed it."""
         sample = reply.ok
         if sample is None or sample.attachment is None or len(sample.payload) > largest_on(protocol):
             raise InvalidValueError("no answer")
         answer = sample.payload.to_bytes()
-        signature = sample.attachment.to_bytes()
-        return self._peers.author(_answer_digest(digest, answer), signature, len(answer)), answer
+        attached = sample.attachment.to_bytes()
+        signature, stated = attached[:SIGNATURE_BYTES], attached[SIGNATURE_BYTES:]
+        total = int.from_bytes(stated, "big") if stated else len(answer)
+        if not len(answer) <= total <= largest_on(protocol):
+            raise InvalidValueError("the answer states a length that it cannot have")
+        member = self._peers.author(_answer_digest(digest + stated, answer), signature, len(answer))
+        return member, Transfer(digest, total, bytearray(answer))
 
     # --- what comes in --------------------------------------------------------------------------------
 
@@ -329,6 +406,10 @@ class ZenohTransport(NodeTransport):
         elif envelope.kind is Kind.HELLO:
             if len(data) <= _AGE_BYTES or self.url is not None or envelope.sender == self._index:
                 self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
+        elif envelope.kind is Kind.REQUEST and envelope.topic == PIECE:
+            self._piece_answerers.submit(
+                envelope.sender, partial(self._answer_piece, heard, envelope, data, key)
+            )
         elif envelope.kind is Kind.REQUEST:
             self._answerers.submit(envelope.sender, partial(self._answer, heard, envelope, data))
 
@@ -357,9 +438,18 @@ class ZenohTransport(NodeTransport):
             if answer or envelope.receiver != EVERYONE:
                 self._reply(query, envelope, answer)
 
+    def _answer_piece(self, query: zenoh.Query, envelope: Envelope, data: bytes, key: bytes) -> None:
+        with suppress(InvalidValueError):  # a faulty member's
+            self._reply(query, envelope, serve_piece(self._offered, key, data))
+
     def _reply(self, query: zenoh.Query, envelope: Envelope, answer: bytes) -> None:
-        digest = _answer_digest(envelope.digest(self._federation), answer)
-        self._wire.reply(query, answer, self._signer.sign_digest(digest))
+        """Send an answer, or its first piece if it is longer than the asker wants."""
+        digest, first, stated = envelope.digest(self._federation), first_bytes_of(query), b""
+        if first is not None and len(answer) > first:
+            self._offered.keep(self._peers.peers[envelope.sender].address, digest, answer, len(answer))
+            answer, stated = answer[:first], len(answer).to_bytes(_TOTAL_BYTES, "big")
+        signature = self._signer.sign_digest(_answer_digest(digest + stated, answer))
+        self._wire.reply(query, answer, signature + stated)
 
     # --- who is there ---------------------------------------------------------------------------------
 
@@ -380,7 +470,8 @@ class ZenohTransport(NodeTransport):
         def meet(reply: zenoh.Reply) -> None:
             with suppress(LedgerFedError):
                 index, answer = self._authentic(reply, digest, "hello")
-                said, now = Introduction.from_bytes(answer), time.monotonic()
+                said, now = Introduction.from_bytes(bytes(answer.received)), time.monotonic()
+                self._flow.note_round_trip(index, now - asked)
                 if index != self._index:
                     self._versions[self._peers.peers[index].address] = version_of(said.session)
                     if self._peers.meet(index, said, now - asked):
@@ -448,6 +539,8 @@ class ZenohTransport(NodeTransport):
             except ConfigurationError as error:  # a session that died may hold the port while it is there
                 self.trouble = self.trouble or error
             self._find_passes()
+            self._offered.expire()
+            self._interrupted.expire()
             now, crowd, members = time.monotonic(), self.crowd_factor, len(self._peers.peers)
             is_quiet = crowd > 1 and self._met.is_set()
             between = crowd * LONGEST_PAUSE if is_quiet else max(1.0, members / MANY) * pause

@@ -21,6 +21,7 @@ from websockets.protocol import Event, State
 from ledgerfed.transport.tunnel.carriers import BUFFER_BYTES, carried
 
 MAX_FRAME_BYTES: Final = 1 << 16
+SENT_FRAME_BYTES: Final = 1 << 14
 """The receiver sees nothing of a frame before its end, and a link that is silent for 4 s counts as gone."""
 PING_SECONDS: Final = 20.0
 SETTINGS: Final[dict[str, Any]] = {
@@ -70,8 +71,8 @@ class Outer(Connection):
     def pass_on(self, data: bytes) -> None:
         """Send bytes without waiting; the attached socket is not read while too many are unsent."""
         if self.protocol.state is State.OPEN and not self.transport.is_closing():
-            for start in range(0, len(data), MAX_FRAME_BYTES):
-                self.protocol.send_binary(data[start : start + MAX_FRAME_BYTES])
+            for start in range(0, len(data), SENT_FRAME_BYTES):
+                self.protocol.send_binary(data[start : start + SENT_FRAME_BYTES])
             self.transport.write(b"".join(self.protocol.data_to_send()))
 
     def process_event(self, event: Event) -> None:
