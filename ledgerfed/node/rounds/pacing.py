@@ -9,8 +9,7 @@ Rules:
 - for the others the wait ends a grace after most of them have delivered: the usual time, or a quarter of the
   commit window if that is longer. So one that lies about its pace at most doubles a long stage. If most
   never deliver, the wait ends twice the usual time after enough for a round have;
-- validators wait for the updates' shards as long again as most of them took, and at least that quarter of a
-  window; but not that quarter for a member that withheld its update in the last round;
+- validators wait for an update while its shards arrive (`node.rounds.update_wait`);
 - nobody waits for a member that is not drawn, and its leaf is not one of those that a seal needs;
 - if too few of the drawn have delivered a grace and twice the usual time after the commit window, the round
   is aborted for a new draw. That is not done while all are drawn, or too few members are here for any round.
@@ -20,16 +19,14 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.errors import NotFoundError
 from ledgerfed.node.rounds.course import Course
 from ledgerfed.node.rounds.messages import PACE
+from ledgerfed.node.rounds.update_wait import UpdateWait
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.score import lower_median
 
@@ -106,6 +103,7 @@ class Pacing:
     def __init__(self, node: NodeContext) -> None:
         self._node, self._chain = node, node.chain
         self.course = Course(node)
+        self._update_wait = UpdateWait(node)
         self._heard: dict[int, tuple[int, tuple[Pace, Pace]]] = {}
         self._first_round: int | None = None
         self._said = (Pace(), Pace())
@@ -164,18 +162,9 @@ class Pacing:
         return in_time and self._awaits(Stage.SCORING, here, committed)
 
     def awaits_updates(self, held: Collection[int]) -> bool:
-        """Return whether to wait for more updates than those `held`; half the window is left for scoring."""
-        timing = self._node.timing
+        """Return whether to wait for more updates than those `held`."""
         due = self._node.inbox.notebook.effective_leaves().keys() & self.course.drawn()
-        missing = due - {*held}
-        if not missing or not timing.should_wait(eighths=4, spare=8):
-            return False
-        if 2 * len(held) <= len(due):
-            return True
-        began = timing.waits_since()
-        came = max(began, self._since("updates")[0])
-        grace = 2 if missing <= self._withheld() else self._grace()
-        return self._chain.head < came + max(grace, came - began)
+        return self._update_wait.goes_on(due, held)
 
     def _members(self) -> set[int]:
         return {index for index, address in enumerate(self._chain.view.members) if address != VACANT}
@@ -227,12 +216,6 @@ class Pacing:
 
     def _grace(self) -> int:
         return max(1, self._chain.config.windows.commit // 4)
-
-    def _withheld(self) -> set[int]:
-        with suppress(NotFoundError):
-            if (last := self._node.archive.last(self._chain.view)) is not None:
-                return {v.index for v in last.verdicts if v.reason in (Reason.WITHHELD, Reason.QUARANTINED)}
-        return set()
 
 
 def _has_changed(said: Pace, now: Pace) -> bool:

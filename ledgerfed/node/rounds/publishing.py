@@ -2,7 +2,8 @@
 
 Links lose messages only when they break, so a repeat is the exception. Rules:
 - a message is repeated when the node has learned nothing new of the round for a sixteenth of the shortest
-  window, and then after twice as long, and so on, while its phase lasts;
+  window, and then after twice as long, and so on, while its phase lasts. After the seal no pause exceeds
+  half of the commit window, so a line that comes back is served while the others still wait;
 - news puts a repeat off to at most three sixteenths within a phase: members are awaited for four;
 - a leaf waits that long, unless only others' leaves have receipts. An idle round has no end, so there a leaf
   is repeated every quarter of the commit window;
@@ -28,6 +29,7 @@ from ledgerfed.node.rounds.messages import EVIDENCE, PACE, PROPOSAL, SETTLED, ST
 from ledgerfed.node.rounds.reporting import Reporter
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.transcript import Phase
 
 if TYPE_CHECKING:
     from ledgerfed.transport import InProcessTransport
@@ -175,6 +177,8 @@ class Publisher:
     def _note(self, key: str, first: int, put_off: int) -> None:
         chain, sent = self._chain, self._published.get(key)
         pause = first if sent is None else 2 * max(sent.pause, min(chain.head, sent.latest) - sent.block)
+        if chain.view.phase is not Phase.OPEN:
+            pause = min(pause, max(1, chain.config.windows.commit // 2))
         longest = max(pause, put_off * first if first > 1 else 1)
         if key == LEAF and chain.view.is_idle(chain.head + longest):
             pause, longest = (min(one, max(1, chain.view.window // 4)) for one in (pause, longest))

@@ -7,6 +7,7 @@ Rules:
   too, and no shard is fetched twice;
 - an update's author is asked first. Once a source fails, lies, or is much slower than another peer, all peers
   are asked who has the shard, and the fastest of those is the next source;
+- each node begins at another shard, so that peers soon have what it lacks, and relieve a slow source;
 - a pull that finds no source for a shard ends, and begins again in the next block;
 - a shard beyond the limit counts as missing even if it is stored here, so that all nodes decide alike;
 - a round reads a shard many times, so the first IN_MEMORY bytes that it reads stay in memory, decoded, until
@@ -33,11 +34,15 @@ if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
     from ledgerfed.transport import InProcessTransport
 
-FIRST_WAIT, LONGEST_WAIT = 5.0, 80.0
-"""Seconds for one shard; a peer that does not deliver within them gets twice as many next time."""
+FIRST_WAIT, LONGEST_WAIT = 60.0, 240.0
+"""Seconds for one shard; a peer that does not deliver within them gets twice as many next time.
+
+A request that is given up is still answered, so a short wait would fill a slow line with copies."""
 QUICK: Final = 0.25
 """Seconds for one shard that are no reason to look for another source."""
 SLOWER: Final = 4
+SEARCH_EVERY: Final = 3
+"""A pull looks for a faster source once in so many shards, since the question goes to all peers."""
 TOLD_EVERY: Final = 5.0
 """Seconds between two lines about a pull."""
 IN_MEMORY: Final = 1 << 25
@@ -48,6 +53,7 @@ class _Pull:
     """The transfer of one model or update; `here` of its shards have arrived."""
 
     what: str
+    author: int | None
     told_at: float
     here: int = 0
     tried_in: int = -1
@@ -82,7 +88,7 @@ class Shards:
 
         StoreError: one could not be written.
         """
-        pull = self._pulls.setdefault(digests, _Pull(what, self._work.clock()))
+        pull = self._pulls.setdefault(digests, _Pull(what, author, self._work.clock()))
         pull.is_wanted = True
         if pull.job is None and pull.here < len(digests) and pull.tried_in != self._chain.head:
             pull.tried_in = self._chain.head
@@ -94,6 +100,10 @@ class Shards:
             job, pull.job = pull.job, None
             job.result()
         return pull.here == len(digests)
+
+    def arrived(self, author: int) -> int:
+        """Return how many shards of a member's updates are here, of those asked for in this round."""
+        return sum(pull.here for pull in self._pulls.values() if pull.author == author)
 
     def is_pulling(self, digests: tuple[bytes, ...]) -> bool:
         """Return whether the pull of these shards was under way at the last `has_all`."""
@@ -153,18 +163,25 @@ class Shards:
 
     def _pull(self, pull: _Pull, digests: Sequence[bytes], author: int | None) -> None:
         sources = set() if author is None or author == self._chain.index else {author}
-        for done, digest in enumerate(digests):
-            if pull.is_dropped or not (self._is_here(digest) or self._fetch(digest, sources) is not None):
+        seats = len(self._chain.config.committee)
+        first = self._chain.index % seats * len(digests) // seats
+        for done, digest in enumerate([*digests[first:], *digests[:first]]):
+            if pull.is_dropped:
+                return
+            may_switch = done % SEARCH_EVERY == 1
+            if not self._is_here(digest) and self._fetch(digest, sources, may_switch=may_switch) is None:
                 return
             pull.here = done + 1
 
-    def _fetch(self, digest: bytes, sources: set[int], *, is_damaged: bool = False) -> bytes | None:
+    def _fetch(
+        self, digest: bytes, sources: set[int], *, is_damaged: bool = False, may_switch: bool = False
+    ) -> bytes | None:
         """Store and return a shard, None if nobody gives it; `sources` are updated for the next one."""
         tried: set[int] = set()
         has_searched = False
         while True:
             peer = self._fastest(sources - tried)
-            if not has_searched and (peer is None or self._is_slow(peer)):
+            if not has_searched and (peer is None or (may_switch and self._is_slow(peer))):
                 has_searched = True
                 if (data := self._search(digest, sources)) is not None:
                     return data
@@ -216,8 +233,10 @@ class Shards:
         return min(peers, key=lambda peer: (self._took.get(peer, 0.0), peer < own, peer), default=None)
 
     def _is_slow(self, peer: int) -> bool:
+        """Return whether a peer is much slower than another; on a slow line of this node's, none is."""
         took = dict(self._took)
-        return peer in took and took[peer] > min(max(QUICK, SLOWER * min(took.values())), FIRST_WAIT / 4)
+        seconds = took.pop(peer, 0.0)
+        return seconds > max(QUICK, SLOWER * min(took.values(), default=QUICK))
 
     @contextmanager
     def _alone(self, digest: bytes, peer: int) -> Iterator[None]:

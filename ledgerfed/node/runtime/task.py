@@ -139,6 +139,11 @@ class Task(TaskSettings):
             reads=(Read(f"whatever the plug-in {config.task_name!r} reads; it does not say what"),)
         )
 
+    def traffic_notes(self, config: FederationConfig, members: int) -> tuple[str, ...]:
+        """Return what a study of so many members asks of a site's line and disk, if that can be much."""
+        del config, members
+        return ()
+
     def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
         """Return the columns to which a site can map its own, by column settings."""
         del config

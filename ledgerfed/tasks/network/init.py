@@ -21,6 +21,7 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.tasks.network.app_plan import plan_with_app
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.settings import MOST_SECONDS, NetworkDecisions, model_in_words
+from ledgerfed.tasks.network.traffic import estimate_traffic, traffic_in_words, window_seconds
 from ledgerfed.tasks.network.vector_task import decisions_of
 
 SLOWER: Final = 4
@@ -44,7 +45,7 @@ def client_founder(request: Request) -> Founder:
 def measured(
     request: Request, founder: Founder, try_out: Callable[[Founder, Reporter], Genesis], *more: str
 ) -> Proposal:
-    """Return the proposal with the plan in force, and a window for scores that suits the founder's model.
+    """Return the proposal with the plan in force, and windows that suit the founder's model.
 
     `try_out` returns the timed genesis. `more` are notes on what was chosen.
     """
@@ -65,14 +66,25 @@ def measured(
         decisions, plan=decisions.plan.for_founding(has_refitted_loss=genesis.has_refitted_loss)
     )
     config = decisions.to_found(genesis.basis).configuration(decisions.members, BLOCK_SECONDS)
-    needed = min(ceil(SLOWER * (decisions.members + 1) * genesis.seconds), MOST_SECONDS)
+    traffic = estimate_traffic(config, decisions.members)
+    scoring = max(decisions.score_seconds, ceil(SLOWER * (decisions.members + 1) * genesis.seconds))
+    # An update that reached only f + 1 validators goes to the others while they certify.
+    certifying = decisions.certify_seconds + window_seconds((len(config.committee) - 1) * traffic.update)
     decisions = replace(
-        decisions, plan=NetworkPlan.of(config), score_seconds=max(decisions.score_seconds, needed)
+        decisions,
+        plan=NetworkPlan.of(config),
+        score_seconds=min(scoring + window_seconds(traffic.behind_one_port), MOST_SECONDS),
+        certify_seconds=min(certifying, MOST_SECONDS),
     )
     of_input = (*dict.fromkeys(notes), *of_client, *draw_notes(config, decisions.members))
     if not genesis.has_refitted_loss and genesis.basis.public is None:
         more = (*more, PLAIN_LOSS)
-    choices = (*_about_model(genesis.basis), *more, f"privacy is {'; '.join(promises(config))}")
+    choices = (
+        *_about_model(genesis.basis),
+        *traffic_in_words(config, decisions.members),
+        *more,
+        f"privacy is {'; '.join(promises(config))}",
+    )
     return Proposal(replace(founder, decisions=decisions), table_notes=of_input, choices=choices)
 
 

@@ -45,6 +45,7 @@ from ledgerfed.tasks.network.own_app import AppNetwork
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.record import NetworkRecord
 from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
+from ledgerfed.tasks.network.traffic import traffic_in_words
 
 
 class VectorTask(Task):
@@ -74,6 +75,9 @@ class VectorTask(Task):
     def data_use(self, config: FederationConfig) -> DataUse:
         model = model_in_words(read_network_basis(config.basis))
         return replace(super().data_use(config), results=(model,), how_often=(course_in_words(config),))
+
+    def traffic_notes(self, config: FederationConfig, members: int) -> tuple[str, ...]:
+        return traffic_in_words(config, members)
 
     def known_keys(self) -> tuple[str, ...]:
         return (*field_names(self.settings), *field_names(NetworkPlan))
@@ -108,6 +112,7 @@ class VectorTask(Task):
             rules=None,
             plan=plan.changed(NetworkPlan(rule=measured.plan.rule, scoring_loss=measured.plan.scoring_loss)),
             score_seconds=max(earlier.score_seconds, measured.score_seconds),
+            certify_seconds=max(earlier.certify_seconds, measured.certify_seconds),
             **given_for(type(earlier), request.options),
         )
         return replace(proposal, founder=replace(proposal.founder, decisions=decisions))

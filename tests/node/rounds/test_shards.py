@@ -79,6 +79,20 @@ def test_a_bad_source_is_asked_once(peers, way) -> None:
     assert not peers.blobs.has(keccak(PIECES[DIGESTS[0]] + b"!"))
 
 
+def test_each_node_begins_at_another_shard_and_a_line_that_is_slow_for_all_keeps_its_sources(peers) -> None:
+    def slow(digest):
+        peers.now += 30
+        return PIECES[digest]
+
+    peers.answers, shards = {1: slow, 2: slow}, peers.shards()
+    peers.chain.index = len(peers.chain.config.committee) - 1
+    assert shards.has_all(DIGESTS[:1], "an update", author=2)
+    assert shards.has_all(DIGESTS[1:], "another", author=1)
+    assert peers.asked[1] != (1, DIGESTS[1])
+    assert sorted(peers.asked[1:]) == sorted((1, digest) for digest in DIGESTS[1:])
+    assert (shards.arrived(1), shards.arrived(2)) == (5, 1)
+
+
 def test_a_shard_beyond_the_limit_is_missing_even_if_it_is_stored(peers) -> None:
     long = bytes(shard_limit(peers.chain.config) + 1)
     digest, shards = keccak(long), peers.shards()

@@ -103,6 +103,7 @@ class StudyDisclosure:
     results: tuple[str, ...] = ()
     leaves: tuple[str, ...]
     how_often: tuple[str, ...] = ()
+    traffic: tuple[str, ...] = ()
     readers: tuple[Reader, ...]
     sizes: tuple[Size, ...]
     limits: tuple[str, ...]
@@ -119,6 +120,7 @@ class StudyDisclosure:
             Section("results", "What is computed", self.results),
             Section("leaves", "What leaves this site", self.leaves),
             Section("how_often", "How often", self.how_often),
+            Section("traffic", "Bandwidth and disk", self.traffic),
             Section("readers", "Who can read it", tuple(f"{one.who}: {one.what}" for one in self.readers)),
             *(
                 Section(f"size_{size.members}", f"With {size.members} members ({size.when})", lines)
@@ -151,7 +153,7 @@ class StudyDisclosure:
         answers = {
             "What is read": "; ".join(map(str, self.reads)),
             "What is computed": "; ".join(self.results) or f"a model of the task {self.task}",
-            "What leaves this site": leaves,
+            "What leaves this site": _sentences(leaves, *self.traffic),
             "Who can see this site's own figures": _sentences(*exposed, sees),
         }
         risk = _sentences(self.at_worst, _LEAVING)
@@ -235,6 +237,7 @@ def _known(use: DataUse, sizes: Sequence[tuple[str, int, FederationConfig]]) -> 
         results=use.results,
         leaves=tuple(dict.fromkeys(held)),
         how_often=use.how_often,
+        traffic=task_for(configs[0]).traffic_notes(configs[0], members=sizes[0][1]),
         readers=(
             *_insiders(configs, [members for _, members, _ in sizes]),
             *_outsiders(has_sizes=bool(configs[0].roster), bounds_cases=configs[0].bounds_cases),
