@@ -10,6 +10,7 @@ Rules:
 
 from __future__ import annotations
 
+import ctypes
 import json
 import os
 import re
@@ -24,6 +25,7 @@ from typing import Any
 MAIN = "from ledgerfed.cli import main; main()"
 PROGRAM = (sys.executable, "-c", MAIN)
 FRESH_PROGRAM = (sys.executable, "-P", "-c", MAIN)
+_PR_SET_CHILD_SUBREAPER = 36  # prctl(2)
 _OPTIONS = frozenset({"stdout", "stderr", "text", "env", "cwd"})
 _READ_AT_THE_START = re.compile(
     r"(PYTHON|LC_|LANG|LD_|SSL_|REQUESTS_|RUST_)\w*|\w+_NUM_THREADS|TZ|HOME|TMPDIR|COLUMNS"
@@ -31,11 +33,15 @@ _READ_AT_THE_START = re.compile(
 
 
 class Preloaded:
-    """The process that is copied; it starts when the first copy is asked for."""
+    """The process that is copied; it starts when the first copy is asked for.
 
-    def __init__(self) -> None:
+    Each copy runs the code `main`. The `environment` adds variables that are read at the start.
+    """
+
+    def __init__(self, main: str = MAIN, **environment: str) -> None:
         self.process: subprocess.Popen | None = None
-        self._environment, self._lock = _read_at_the_start(os.environ), threading.Lock()
+        self._main, self._lock = main, threading.Lock()
+        self._environment = _read_at_the_start(os.environ) | environment
 
     def can_start(self, command: Sequence[Any], options: Mapping[str, Any]) -> bool:
         return (
@@ -66,7 +72,7 @@ class Preloaded:
         serve = f"import runpy; runpy.run_path({file!r})['serve']({theirs.fileno()})"
         with theirs:
             self.process = subprocess.Popen(
-                [sys.executable, "-c", f"{serve}; {MAIN}"],
+                [sys.executable, "-c", f"{serve}; {self._main}"],
                 env=self._environment,
                 cwd=Path(__file__).parents[3],
                 pass_fds=[theirs.fileno()],
@@ -77,7 +83,11 @@ class Preloaded:
 
 
 class Copy(subprocess.Popen):
-    """A `Popen` whose process is forked from the preloaded one."""
+    """A `Popen` whose process is forked from a preloaded one."""
+
+    def __init__(self, original: Preloaded, command: Sequence[Any], **options: Any) -> None:
+        self._original = original
+        super().__init__(command, **options)
 
     def _execute_child(self, args, _executable, _preexec, _close, _passed, cwd, env, *further):
         pipes = further[3:9]
@@ -89,7 +99,7 @@ class Copy(subprocess.Popen):
             "umask": int(re.search(r"Umask:\s+(\d+)", status)[1], 8),
             "environment": {name: os.fspath(value) for name, value in (env or os.environ).items()},
         }
-        self.pid = _preloaded.fork(request, [own if end == -1 else end for own, end in enumerate(ends)])
+        self.pid = self._original.fork(request, [own if end == -1 else end for own, end in enumerate(ends)])
         self._child_created = True
         self._close_pipe_fds(*pipes)
 
@@ -99,13 +109,21 @@ _preloaded: Preloaded | None = None
 
 def popen(command: Sequence[Any], **options: Any) -> subprocess.Popen:
     """Start a process as `Popen` does."""
-    is_copy = _preloaded is not None and _preloaded.can_start(command, options)
-    return (Copy if is_copy else subprocess.Popen)(command, **options)
+    if _preloaded is not None and _preloaded.can_start(command, options):
+        return Copy(_preloaded, command, **options)
+    return subprocess.Popen(command, **options)
 
 
 def is_preloaded(pid: int) -> bool:
     """Return whether a process is the one that is copied, which stays until pytest ends."""
     return _preloaded is not None and _preloaded.process is not None and _preloaded.process.pid == pid
+
+
+def adopt_orphans() -> None:
+    """Make this process the parent of the orphans among its descendants, and so of all copies (Linux)."""
+    arguments = map(ctypes.c_ulong, (1, 0, 0, 0))
+    if ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_CHILD_SUBREAPER, *arguments):
+        raise OSError(ctypes.get_errno(), "this process cannot adopt the orphans among its descendants")
 
 
 def begin() -> None:

@@ -9,7 +9,6 @@ Rules:
 
 from __future__ import annotations
 
-import ctypes
 import os
 import re
 import sys
@@ -25,7 +24,6 @@ from support.harness.waiting import until
 
 GRACE_SECONDS = 20.0
 """A worker whose parent was killed has so long to notice that, and to end by itself."""
-_PR_SET_CHILD_SUBREAPER = 36  # prctl(2)
 _ENDS_WITH_PYTHON = re.compile(r"resource_tracker import main|multiprocessing\.forkserver import main")
 _OF_THE_SESSION = pytest.StashKey[set[psutil.Process]]()
 _INHERITED = pytest.StashKey[set[psutil.Process]]()
@@ -34,9 +32,7 @@ _INHERITED = pytest.StashKey[set[psutil.Process]]()
 def pytest_configure(config: pytest.Config) -> None:
     config.stash[_OF_THE_SESSION] = set()
     if sys.platform == "linux":
-        arguments = map(ctypes.c_ulong, (1, 0, 0, 0))
-        if ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_CHILD_SUBREAPER, *arguments):
-            raise OSError(ctypes.get_errno(), "pytest cannot adopt the orphans of its tests")
+        preloaded.adopt_orphans()
         preloaded.begin()
     # After `exec pytest`, it has the children of the program before it.
     config.stash[_INHERITED] = set(psutil.Process().children(recursive=True))
