@@ -4,7 +4,8 @@ Rules:
 - a proof is a signed statement that contradicts another one by the same key, the ledger, or arithmetic;
   suspicion alone is never sent;
 - every node that holds a proof may send it: committee members first, a block apart in the order of their
-  turns, so that usually one transaction is sent. Other members follow within half the challenge window;
+  turns, so that usually one transaction is sent. Whatever the committee's size, all send after LAST_TURN;
+- during a challenge window nobody waits for a turn: on a slow line, fetching and sending need that time;
 - nobody is accused twice, and a proof that the contract refuses is not sent again while the transcript
   stands: whatever becomes of a challenge, the node goes on with the round.
 """
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
 
 MEDIANS = -1
 """Stands for all signers of a wrong median instead of one member's index: they are accused together."""
+LAST_TURN = 3
+"""In blocks after a proof was found. Some proofs lapse with their round, and may have a single holder."""
 
 
 class Challenger:
@@ -84,18 +87,22 @@ class Challenger:
 
     def send_due_proof(self) -> None:
         """Send the first proof that is this node's turn to send, if there is one."""
+        view = self._chain.view
+        is_urgent = view.contestable(self._chain.head + 1) is not None
         for culprit, proof in self._proofs():
-            tried = (proof.fault, culprit, self._chain.view.transcript) in self._refused
-            if culprit not in self._chain.view.convicted and not tried and self._is_my_turn(culprit):
+            if culprit in view.convicted or (proof.fault, culprit, view.transcript) in self._refused:
+                continue
+            if is_urgent or self._is_my_turn(culprit):
                 self._send(culprit, proof)
                 return
 
     def is_content(self) -> bool:
         """Return whether the node has checked a certificate that may still fall, and holds no new proof."""
         view = self._chain.view
-        has_proof = any(culprit not in view.convicted for culprit, _ in self._proofs())
         is_contestable = view.contestable(self._chain.head + 1) is not None
-        return not has_proof and not (is_contestable and self._checked != view.certified[-1].manifest)
+        if is_contestable and self._checked != view.certified[-1].manifest:
+            return False  # `send_due_proof` fetches the manifest, since it can act on it at once
+        return all(culprit in view.convicted for culprit, _ in self._proofs())
 
     def _send(self, culprit: int, proof: Challenge) -> None:
         name = f"challenge {proof.fault.name.lower().replace('_', ' ')}"
@@ -108,12 +115,11 @@ class Challenger:
             self._reporter.note("reverted", f"{name}: {error}")
 
     def _is_my_turn(self, culprit: int) -> bool:
-        """Return whether each node before this one has had a block to send the proof since it was found."""
-        found = self._found.setdefault((culprit, self._chain.view.opened_at), self._chain.head)
-        chain, config = self._chain, self._chain.config
-        latest = max(len(config.committee), config.windows.challenge // 2)
-        before = chain.rank() if chain.is_validator else min(len(config.committee) + chain.index, latest)
-        return self._chain.head >= found + before
+        """Return whether the nodes before this one have had their blocks to send the proof."""
+        chain = self._chain
+        found_in = self._found.setdefault((culprit, chain.view.opened_at), chain.head)
+        turn = min(chain.rank(), LAST_TURN) if chain.is_validator else LAST_TURN
+        return chain.head >= found_in + turn
 
     def _proofs(self) -> Iterator[tuple[int, Challenge]]:
         """Yield each proof that this node holds, with the index of the member it convicts (or MEDIANS)."""

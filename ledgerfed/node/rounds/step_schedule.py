@@ -3,6 +3,7 @@
 Rules:
 - a block with a transaction wakes every agent. In a round, a validator also counts the empty ones; any other
   member only those of a window to object, and enough to repeat a lost message;
+- in a challenge window, every block wakes a member that could not check the certificate, or holds a proof;
 - timers are for what no event announces: a step is due after IN_ROUND seconds, or else after AT_REST polls,
   and the member's files are looked at once a poll;
 - on a connection that cannot tell of blocks, each poll is a step.
@@ -97,6 +98,8 @@ class StepSchedule:
 
     def _due_block(self) -> int:
         agent, view = self._agent, self._agent.view
+        if view.contestable(view.block + 1) is not None and not agent.is_content():
+            return view.block + 1
         if not self._is_in_round():
             is_counting = bool(self._heard) or self.has_unsent_data or not view.is_idle(view.block)
             has_rounds = agent.node.chain.config.has_rounds
