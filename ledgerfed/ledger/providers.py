@@ -6,11 +6,13 @@ import asyncio
 import logging
 import os
 import socket
+import time
 from collections.abc import Callable
 from functools import cache
 from threading import Lock, Thread
 from typing import Any, Final
 
+from requests import ReadTimeout
 from web3 import HTTPProvider, IPCProvider, WebSocketProvider
 from web3.providers import JSONBaseProvider
 from web3.providers.ipc import PersistentSocket
@@ -24,6 +26,10 @@ from ledgerfed.transport.tunnel.session import session_at
 
 CONNECT_SECONDS: Final = 5.0
 """A machine that is switched off refuses no connection; the next endpoint should not wait long for that."""
+SILENT_SECONDS: Final = 4.0
+"""A kept connection that brings no byte of an answer for so long is given up for a new one."""
+_REPEATABLE: Final = ("eth_", "debug_get", "net_", "web3_")
+"""The methods that do no harm if they arrive twice, but for eth_sendTransaction. Others mine or set time."""
 _SILENT: Final = logging.Logger("websockets", logging.CRITICAL + 1)
 """websockets logs the path, the password and cut pieces of frames, which no filter can be sure to clean."""
 
@@ -36,18 +42,60 @@ def provider_for(endpoint: str, timeout: float) -> tuple[JSONBaseProvider, Calla
     if endpoint.startswith("ws") and not is_tunnelled(endpoint):
         blocking = _BlockingWebSocket(endpoint, timeout)
         return blocking, blocking.close
-    session, url = session_at(endpoint, CHAIN)
-    settings = {
-        "timeout": (min(CONNECT_SECONDS * slack(), timeout), timeout),
-        "headers": HTTPProvider.get_request_headers(),
-    }
-    http = HTTPProvider(url, settings, session, exception_retry_configuration=None)
-    return http, session.close
+    http = _Http(endpoint, timeout)
+    return http, http.close
 
 
 def _by_id(responses: Any) -> Any:
     """Return a batch's responses in the order of its calls; a refusal of the whole batch is no list."""
     return sorted(responses, key=lambda one: one.get("id") or 0) if isinstance(responses, list) else responses
+
+
+class _Http(HTTPProvider):
+    """Keeps connections open between calls. A firewall or proxy may forget them all, and tell neither end.
+
+    So a call that meets silence is sent once more, on a new connection and with the rest of its time. A
+    server whose last answer was slow gets twice that time first: it is not asked everything twice.
+    """
+
+    def __init__(self, endpoint: str, timeout: float) -> None:
+        self._session, self._url = session_at(endpoint, CHAIN)
+        super().__init__(self._url, session=self._session, exception_retry_configuration=None)
+        self._headers = self.get_request_headers()
+        self._timeout = self._patience = timeout
+
+    def make_request(self, method: RPCEndpoint, params: Any) -> Any:
+        return self._exchange(self.encode_rpc_request(method, params), [method])
+
+    def make_batch_request(self, batch_requests: list[tuple[RPCEndpoint, Any]]) -> Any:
+        methods = [method for method, _ in batch_requests]
+        return _by_id(self._exchange(self.encode_batch_rpc_request(batch_requests), methods))
+
+    def close(self) -> None:
+        self._patience = self._timeout
+        self._session.close()
+
+    def _exchange(self, request: bytes, methods: list[RPCEndpoint]) -> Any:
+        may_repeat = all(name.startswith(_REPEATABLE) and name != "eth_sendTransaction" for name in methods)
+        patience = self._patience
+        if not may_repeat or 2 * patience > self._timeout:
+            return self._post(request, self._timeout)
+        try:
+            return self._post(request, patience)
+        except ReadTimeout:
+            return self._post(request, self._timeout - patience)
+
+    def _post(self, request: bytes, seconds: float) -> Any:
+        asked_at = time.monotonic()
+        limits = min(CONNECT_SECONDS * slack(), self._timeout), seconds
+        try:
+            response = self._session.post(self._url, request, headers=self._headers, timeout=limits)
+        except ReadTimeout:
+            self.close()
+            raise
+        self._patience = max(SILENT_SECONDS * slack(), 2 * (time.monotonic() - asked_at))
+        response.raise_for_status()
+        return self.decode_rpc_response(response.content)
 
 
 class _Ipc(IPCProvider):

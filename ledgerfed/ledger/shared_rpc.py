@@ -6,7 +6,7 @@ Rules:
   the logs and transactions that it has brought;
 - an embedded chain is asked once for a contract's code;
 - the blocks between one that is asked for and the head come in one batch: one by one, a reader on a slow link
-  would never catch up;
+  would never catch up. Those that memory has are left out, and the batch's own time does not age the head;
 - a block is told from memory only if a recent head descends from it, so a reorganisation shows soon;
 - a thread waits for another's call only briefly, since that may hang with the chain.
 
@@ -19,7 +19,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from math import inf
@@ -59,13 +59,21 @@ class SharedRpc(JsonRpc):
         self._feed: BlockFeed | None = None
         if may_feed or polling:
             head, polling = partial(self._latest, FRESH_SECONDS), polling or Polling()
-            self._feed = BlockFeed(url, self._take, head, polling=polling, has_stream=may_feed, clock=clock)
+            self._feed = BlockFeed(
+                url,
+                self._take,
+                head,
+                polling=polling,
+                has_stream=may_feed,
+                on_break=self._hang_up,
+                clock=clock,
+            )
         self._room = KEPT_OF_A_STREAM if may_feed else KEPT_BLOCKS
         self._fed: _Block | None = None
         self._mined_in = 0
         self._clock, self._asking, self._keeping = clock, threading.Lock(), threading.Lock()
         self._head: tuple[float, _Block | None] = -inf, None
-        self._mined_at = -inf
+        self._mined_at = self._filled_at = -inf
         self._blocks: dict[str, _Block] = {}
         self._code: dict[tuple[object, ...], str] = {}
 
@@ -168,17 +176,26 @@ class SharedRpc(JsonRpc):
 
     def _ancestor(self, number: int) -> _Block | None:
         """Return one of the head's kept ancestors; None for any other, or while branches change."""
-        head = self._latest(RECENT_SECONDS)
+        is_catching_up = self._clock() - self._filled_at < RECENT_SECONDS
+        head = self._latest(inf if is_catching_up else RECENT_SECONDS)
         if head is None or not 0 <= _number(head) - number <= self._room:
             return None
         if _number(self._down_to(number, head)) != number:
             with self._one_at_a_time():
-                lacking = range(number, _number(self._down_to(number, head)))
-                calls = [(_BY_NUMBER, (hex(one), False)) for one in lacking]
-                for block in self.batch(calls) if calls else ():
-                    self._keep(block)
-        found = self._down_to(number, head)
-        return found if _number(found) == number else None
+                with self._keeping:
+                    kept = {_number(block) for block in self._blocks.values()}
+                self._fill_gap(number, head, without=kept)
+                self._fill_gap(number, head)  # a gap remains if kept blocks are of another branch
+        oldest = self._down_to(number, head)
+        return oldest if _number(oldest) == number else None
+
+    def _fill_gap(self, number: int, head: _Block, without: Container[int] = ()) -> None:
+        """Fetch the blocks from this number up to the oldest one that memory links to the head."""
+        gap = range(number, _number(self._down_to(number, head)))
+        if calls := [(_BY_NUMBER, (hex(height), False)) for height in gap if height not in without]:
+            for block in self.batch(calls):
+                self._keep(block)
+            self._filled_at = self._clock()
 
     def _down_to(self, number: int, block: _Block) -> _Block:
         """Return the oldest ancestor of a block that memory has with all between, down to this number."""
