@@ -52,7 +52,7 @@ from ledgerfed.store.records import Checkpoint, FederationRecord, RoundRecord
 
 ATTEMPTS: Final = 3
 """So often a poll begins again without progress, when the chain changes branch or its events do not fit."""
-FIRST_PAUSE, LONGEST_PAUSE = 2.0, 600.0
+FIRST_PAUSE, LONGEST_PAUSE = 2.0, 120.0
 """Seconds that `follow` waits after events that do not fit; the pause doubles, since all is read again."""
 TAG_EVERY: Final = 4
 """`follow` asks the chain for its final block once in so many blocks."""

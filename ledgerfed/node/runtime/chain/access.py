@@ -152,15 +152,14 @@ class ChainAccess:
     @contextmanager
     def _awaited(self, setup: NodeSetup) -> Iterator[str]:
         self._place = self._embedded(setup)
-        if self._place is None:
-            yield setup.rpc
-            return
-        if read_place(self._home) is None:
-            keep(self._home, self._place)
-        self._addresses = AddressWatch(self._home, setup)
+        if self._place is not None:
+            if read_place(self._home) is None:
+                keep(self._home, self._place)
+            self._addresses = AddressWatch(self._home, setup)
         try:
-            yield self._await_host(setup, self._place)
-        except ChainAwayError:  # its host stopped while this node connected, such as for a move
+            yield setup.rpc if self._place is None else self._await_host(setup, self._place)
+        except ChainAwayError as error:  # the line broke or the host stopped while this node connected
+            self._control.tell.once("waiting", f"connecting to the chain again: {error}")
             self._control.pause(POLL_SECONDS)
             raise Again from None
         finally:

@@ -20,6 +20,8 @@ from ledgerfed.protocol.transcript import Phase
 
 FIRST_PAUSE: Final = 10.0
 """Longer than the slowest block."""
+LAST_PAUSE: Final = 120.0
+"""The pause doubles up to this: what a node lacks may be back at any time."""
 
 
 class BlockCounting:
@@ -42,7 +44,7 @@ class BlockCounting:
 
 
 class BlockRequests:
-    """Asks for blocks while an agent has unfinished business on a chain that rests, ever less often."""
+    """Asks for blocks while an agent has unfinished business on a chain that rests, with growing pauses."""
 
     def __init__(self, ask: Callable[[], None], clock: Callable[[], float] = time.monotonic) -> None:
         self._ask, self._clock = ask, clock
@@ -63,5 +65,5 @@ class BlockRequests:
         if view.block != self._block:
             self._block, self._since = view.block, now
         elif any(waits) and now - self._since >= self._pause:
-            self._since, self._pause = now, 2 * self._pause
+            self._since, self._pause = now, min(2 * self._pause, LAST_PAUSE)
             self._ask()

@@ -32,6 +32,7 @@ from ledgerfed.node.runtime.members.inviting import endpoint_address, endpoint_u
 from ledgerfed.node.runtime.members.tunnelled_endpoint import tunnelled_endpoint
 from ledgerfed.node.runtime.own_port import opened_port
 from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.repeating import LONGEST_IN_A_CROWD
 from ledgerfed.node.runtime.running import Running
 from ledgerfed.node.runtime.storage.closing import tell_if_open
 from ledgerfed.node.runtime.storage.directory import JOINED, bound, founded, remembered
@@ -236,7 +237,7 @@ class NodeEndpoint:
         if time.monotonic() >= self._due and (crowd == 1 or address or expected or self._has_said_any):
             self._has_said_any = True
             self._transport.publish(NOTICES, self._index, json.dumps(notice.document()).encode())
-            self._due = time.monotonic() + self._pause * crowd
+            self._due = time.monotonic() + min(self._pause * crowd, LONGEST_IN_A_CROWD)
             self._pause = min(2 * self._pause, LONGEST_PAUSE)
 
 

@@ -60,8 +60,8 @@ def test_only_a_quick_round_halves_the_time_again(blocks, slowdown):
     assert after(*twice, sealed(500), certified(500 + blocks), sealed(1000)).slowdown(1006) == slowdown
 
 
-@pytest.mark.parametrize(("leaves", "times"), [({}, []), ({0: "leaf"}, [1, 3, 7, 15])])
-def test_only_unfinished_business_asks_for_blocks_and_ever_less_often(leaves, times):
+@pytest.mark.parametrize(("leaves", "times"), [({}, []), ({0: "leaf"}, [1, 3, 7, 15, 27, 39])])
+def test_only_unfinished_business_asks_for_blocks_at_least_every_two_minutes(leaves, times):
     now, asked = [0.0], []
     view = SimpleNamespace(phase=Phase.OPEN, next_epoch=None, transcript=HASH, block=7)
     node = SimpleNamespace(
@@ -70,7 +70,7 @@ def test_only_unfinished_business_asks_for_blocks_and_ever_less_often(leaves, ti
         chain=SimpleNamespace(obstacle=""),
     )
     requests = BlockRequests(lambda: asked.append(now[0] / FIRST_PAUSE), lambda: now[0])
-    for step in range(20):
+    for step in range(40):
         now[0] = step * FIRST_PAUSE
         requests.look(SimpleNamespace(view=view, node=node), has_more=False)
     assert asked == times
