@@ -82,8 +82,9 @@ FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "
 FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task", "charter")
 UNNAMED_TASKS = ("forecast", "risk", "network", "transformer")
 CARRIED = ("first_claim", "harm", "harmful", "waited")  # they outlast a round without an update
+MISSED = {"V3:withheld": 4, "V8:too-few-scores": 2, "unrevealed": 4}  # with their full penalties
 FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,), "plans": ()}
-FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3, 4)]
+FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3, 4, 5)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
     "whether the blocks before the newest one are on its chain: any explorer tells, by their hashes",
@@ -195,13 +196,14 @@ def read_archive(path):
     manifest = document(files.pop("manifest.json"))
     formats = manifest["format"], manifest["protocol"]
     need(formats in FORMATS, f"this verifier does not know the format {formats}; take a newer one")
-    if formats != FORMATS[3]:
+    if formats not in FORMATS[3:]:
         same("whether the bundle has shards", bool(shards), formats == FORMATS[2])
     same("SHA-256", {name: hashlib.sha256(files[name]).digest() for name in files}, manifest["files"])
     blobs = {H(content): content for name, content in files.items() if name.startswith("blobs/")}
     names = {"chain.json", "config.json", *(f"blobs/{digest.hex()}" for digest in blobs)}
     names |= set() if formats == FORMATS[0] else {"proofs.rlp"}
-    names |= {"answers.json"} if formats == FORMATS[3] else set()
+    names |= {"answers.json"} if formats in FORMATS[3:] else set()
+    names |= {"lacking.json"} if formats == FORMATS[4] else set()
     same("the names of the files", sorted(files), sorted(names))
     return manifest, files, blobs, shards
 
@@ -3842,6 +3844,47 @@ def reputation_root(rows, results, depth):
     return root({i: H(b"\x00LF1R" + words(i, *row) + results[i]) for i, row in enumerate(rows)}, depth)
 
 
+def validators_with_other_updates(config, evidence):
+    """Return the validators whose reveals hold other updates than those that f + 1 of them hold."""
+    committee, held = config["committee"], {}
+    for reveal in evidence["reveals"]:
+        held[reveal["index"]] = {k for k, score in enumerate(reveal["scores"]) if score != min(NOT_SCORED)}
+    available = {
+        author
+        for author in set().union(*held.values())
+        if enough((index for index in held if author in held[index]), committee, (len(committee) + 2) // 3)
+    }
+    return [index for index in held if held[index] != available]
+
+
+def check_outages(turn, config, evidence, manifest, blobs):
+    """Check what absence and missed deadlines cost under rules 10; remove the measures of probation."""
+    last = [] if turn["last"] == EMPTY else document(blobs[turn["last"]])["verdicts"]
+    scorers = {scorer["index"]: scorer for scorer in manifest["scorers"]}
+    if config["exchange"] == "newton" and "privacy" not in config:
+        scorers |= {index: {"conduct": "absent"} for index in validators_with_other_updates(config, evidence)}
+    for index, verdict in enumerate(manifest["verdicts"]):
+        who, scorer = f"member {index} in round {turn['number']}", scorers.get(index, {})
+        earlier = last[index]["measures"] if index < len(last) else {}
+        before = turn["reputations"][index] if index < len(turn["reputations"]) else [0, 0, 0, 0]
+        roles = (
+            ("probation", verdict["reason"], slice(0, 2)),
+            ("validator_probation", scorer.get("conduct"), slice(2, 4)),
+        )
+        for measure, finding, pair in roles:
+            probation, (a, b) = earlier.get(measure, 0), before[pair]
+            if finding in MISSED:
+                if probation:
+                    a, b = a - (a >> 4), b - (b >> 5) + MISSED[finding] * ONE * probation // 32
+                probation = min(32, probation + 8)
+            elif finding in ("admitted", "heard"):
+                probation = max(0, probation - 1)
+            same(f"the {measure} of {who}", verdict["measures"].pop(measure, None), probation or None)
+            scored_nothing = finding == "heard" and scorer["deviation"] is None
+            if finding in (*MISSED, "absent", "V3:off-roster") or scored_nothing:
+                same(f"the reputation of {who}", manifest["reputations"][index][pair], [a, b])
+
+
 def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
     """Check what follows from the verdicts of a round: medians, the root of reputations, and the model."""
     verdicts, end, results = manifest["verdicts"], turn["end"], []
@@ -3858,6 +3901,8 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
         results.append(H(b"\x02LF1M" + score.to_bytes(32, "big", signed=True) + numbers) if heard else EMPTY)
     found = reputation_root(manifest["reputations"], results, config["depth"])
     same("the root of the reputations", found, end["reputations"])
+    if config.get("rules", 2) >= 10:
+        check_outages(turn, config, evidence, manifest, blobs)
     hidden = ["privacy" in config, "privacy" in config or config["exchange"] == "sum"]
     same("whether a round has a secure sum", ["opened" in evidence, "sums" in manifest], hidden)
     if config["exchange"] == "sum":
@@ -4244,6 +4289,18 @@ def verify(path, genesis="", block="", code="", transcript="", checkpoint=""):
         result = "the totals" if task == "plans" else "its model"
         yield "SKIPPED", f"task {plug_in} is a plug-in; the meaning of {result} is not verified"
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
+    if "lacking.json" in files:
+        yield "NOTE", check_lacking(document(files["lacking.json"]), rounds[-1]["number"] if rounds else 0)
+
+
+def check_lacking(lacking, last):
+    """Return what the exporter says of the certified rounds that follow the bundle's `last` one."""
+    need(isinstance(lacking, dict) and [*lacking] == ["rounds"], "lacking.json has one key, rounds")
+    rounds, rule = lacking["rounds"], f"lacking.json must name rounds after round {last} in ascending order"
+    need(isinstance(rounds, list) and all(type(at) is int and last < at < 1 << 32 for at in rounds), rule)
+    need(rounds and rounds == sorted({*rounds}), rule)
+    noun = "round" if len(rounds) == 1 else "rounds"
+    return f"INCOMPLETE: it lacks {len(rounds)} certified {noun}, from round {rounds[0]} on"
 
 
 def main():

@@ -495,7 +495,7 @@ class Update(Schema):
     forced: bool
     deadline: int | None = Field(description="Block after which the signed leaf was void")
     signature: Signature | None
-    opening: Opening | None = Field(description="Null when the opening never came")
+    opening: Opening | None = Field(description="Null when the opening did not arrive in time")
     admitted: bool
     reason: str = Field(examples=["admitted"])
     verdict: Verdict = Field(description=_VERDICT)
@@ -584,7 +584,7 @@ class ScoreVector(Schema):
     signature: Signature
     salt: Hash | None
     scores: list[int | Sentinel] | None = Field(
-        description="Q16; NOT_HELD: the opening never reached this validator; GATED: rejected unscored",
+        description="Q16; NOT_HELD: the update did not reach it in time; GATED: rejected unscored",
         examples=[[1042, "GATED", "NOT_HELD", 998]],
     )
     score_values: list[Score | None] | None = Field(

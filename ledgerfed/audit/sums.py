@@ -33,12 +33,12 @@ VERIFIED_IN_DESCENT: Final = (
     "the test is limited by the bound, but neither noticed nor named."
 )
 REPUTATION_IN_DESCENT: Final = (
-    "Being in a sum raises reputation. An update that is withheld or rejected lowers it, and so does a "
-    "rejection by the test of directions. It gives no weight in a sum."
+    "Being in a sum raises reputation. A rejection lowers it, also one by the test of directions, and "
+    "updates that do not arrive in time can. It gives no weight in a sum."
 )
 RELIABILITY: Final = (
-    "Reputation means reliability. Being in a sum raises it, and an update that is withheld or rejected "
-    "lowers it. It says nothing about a member's data, and gives no weight in a sum."
+    "Reputation means reliability. Being in a sum raises it. A rejection lowers it, and updates that do not "
+    "arrive in time can. It says nothing about a member's data, and gives no weight in a sum."
 )
 NO_NOISE: Final = (
     "There is no differential privacy: sums and models are exact, and may reveal something about a single "

@@ -196,8 +196,6 @@ def update_columns(rows: Iterable[UpdateRow], names: Names) -> dict[str, list[An
 def _words(config: FederationConfig, verdict: Verdict, *, has_left: bool) -> str:
     if has_left and verdict.reason in (Reason.ABSENT, Reason.NOT_DRAWN):
         return "has left the federation"
-    if verdict.reason is Reason.WITHHELD:
-        return "committed to an update that never arrived, as after a crash"
     if of_harm := harm_in_words(verdict):
         return of_harm
     if not verdict.admitted:

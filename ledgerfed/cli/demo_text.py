@@ -35,6 +35,7 @@ def with_short_hashes(line: str) -> str:
 
 def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
     """Say who was rejected, in which rounds and why, in a sentence for each reason."""
+    from ledgerfed.audit.conduct import is_refusal
     from ledgerfed.protocol.manifest import Reason
 
     rounds: dict[tuple[int, Reason], list[str]] = {}
@@ -43,7 +44,8 @@ def refusals(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
             rounds.setdefault((index, Reason(reason)), []).append(str(entry.number))
     for (index, reason), numbers in sorted(rounds.items()):
         when = f"round{'s' * (len(numbers) > 1)} {', '.join(numbers)}"
-        yield f"{names[index]} was rejected in {when}: it {reason.words}"
+        fate = "rejected" if is_refusal(reason) else "left out"
+        yield f"{names[index]} was {fate} in {when}: it {reason.words}"
 
 
 def proof(report: AuditReport, bundle: str | Path | None = None) -> str:

@@ -20,6 +20,7 @@ from collections.abc import Sequence
 from ledgerfed.consensus import reputation
 from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.history import shown_openings
+from ledgerfed.consensus.outages import excuse_outages, validators_with_other_updates
 from ledgerfed.consensus.round_input import (
     Decision,
     RoundInput,
@@ -62,7 +63,7 @@ def decide(given: RoundInput) -> Outcome:
     except InvalidValueError as error:
         raise RoundAbortedError(f"the updates cannot be added up; the round aborts: {error}") from error
     conduct = scorers(given, scorer_weights, decided.verdicts, rules.leeway)
-    return Outcome(
+    outcome = Outcome(
         federation=given.evidence.federation,
         round=given.evidence.round,
         base_model=given.base.hash(),
@@ -78,6 +79,8 @@ def decide(given: RoundInput) -> Outcome:
         fit=decided.fit,
         shards=decided.shards,
     )
+    unjudged = validators_with_other_updates(given, available(given)) if rules.scores_from_updates else ()
+    return excuse_outages(given, outcome, unjudged)
 
 
 def available(given: RoundInput) -> frozenset[int]:

@@ -61,7 +61,7 @@ COPY_OF = "copy_of"
 def pass_gates(given: RoundInput, available: frozenset[int]) -> tuple[Candidate, ...]:
     """Return one candidate per registry index, in order, after the gates V1-V6.
 
-    An index outside `available` counts as withheld, even if its payload is in `given`.
+    An index outside `available` did not arrive in time, even if its payload is in `given`.
     """
     forced = tuple(step for step in given.evidence.history if isinstance(step, Force))
     shown = replace(given.evidence, history=forced, commitments=(), reveals=())

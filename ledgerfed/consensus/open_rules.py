@@ -24,6 +24,7 @@ class OpenRules:
     """A scheme's gates V5 and V6, and its decision; with `private_scores`, no two validators score alike.
 
     A score within `leeway` (Q16) of the median never costs its validator reputation.
+    With `scores_from_updates`, each score follows from all the updates that its validator holds, and no rows.
     """
 
     check_values: Callable[[FederationConfig, GlobalModel, Candidate], Candidate]
@@ -31,3 +32,4 @@ class OpenRules:
     decision: Callable[[RoundInput, Sequence[Candidate], ScorerWeights], Decision]
     private_scores: bool
     leeway: int = 0
+    scores_from_updates: bool = False

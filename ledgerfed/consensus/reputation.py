@@ -7,6 +7,7 @@ Each node has one pair (a, b) as trainer and one as validator. Rules, one step p
 - absence adds nothing, so R moves towards the newcomer's value. A validator that scores only some of the
   updates gains only that share of evidence;
 - a trainer that is not drawn for a round takes no step;
+- from rules 10 on, `consensus.outages` decides what absence and missed deadlines cost;
 - influence of a trainer: from 0 at R <= 0.25 to 1 at R >= 0.40, times a / GROWTH up to 1, so a newcomer whose
   updates are all good has full influence after five rounds, not after two as under rules 1.
 

@@ -86,7 +86,8 @@ def open_sum(given: RoundInput) -> VerifiedSum:
         reason = found.refused.get(index, None if index in found.entries else Reason.ABSENT)
         if reason is not None:
             raise RoundAbortedError(
-                f"node {index} {reason.words} ({reason}), and a sum needs the whole roster; the round aborts"
+                f"node {index} {reason.words} ({reason.label}), and a sum needs the whole roster; "
+                "the round aborts"
             )
     entries = [found.entries[index] for index in config.summands]
     total = OpenedTotal(

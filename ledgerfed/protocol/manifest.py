@@ -65,6 +65,11 @@ class Reason(StrEnum):
         """The reason in words, to follow the member's name in a sentence."""
         return _IN_WORDS[self]
 
+    @property
+    def label(self) -> str:
+        """The code for a line that people read; that of WITHHELD would claim an intent that nobody knows."""
+        return "V3:not-in-time" if self is Reason.WITHHELD else self.value
+
 
 _IN_WORDS = {
     Reason.ADMITTED: "takes part",
@@ -72,7 +77,7 @@ _IN_WORDS = {
     Reason.QUARANTINED: "is left out for now, after too many rejected updates",
     Reason.FAULT: "broke the protocol, and the ledger holds the proof",
     Reason.EQUIVOCATION: "committed to two different updates",
-    Reason.WITHHELD: "committed to an update and never showed it",
+    Reason.WITHHELD: "committed to an update that did not arrive in time",
     Reason.UNDECODABLE: "sent an update that nobody can read",
     Reason.WRONG_SCHEMA: "sent an update for other columns",
     Reason.WRONG_BASE: "trained from a model that is too old, or unknown",

@@ -62,7 +62,7 @@ class Format:
 
 RULES: Final = Format("rules", 10)
 CONTRACT: Final = Format("contract", 3)
-BUNDLE: Final = Format("audit bundle", 4)
+BUNDLE: Final = Format("audit bundle", 5)
 DIRECTORY: Final = Format("directory", 4)
 BACKUP: Final = Format("backup", 3)
 FEDERATION_FILE: Final = Format("federation", 1)
@@ -104,6 +104,8 @@ class Rules:
     `has_fewer_exceptions`: gates V7 and V8 of a network lack two exceptions (`consensus.vector.plain.harm`).
     `approves_sizes`: every size that a member states as it joins is agreed, and bounds its claims; otherwise
     a giant's is not.
+    `excuses_outages`: absence and a single missed deadline leave reputation as it is (`consensus.outages`);
+    otherwise it fades in absence, and every missed deadline has the full penalty.
 
     Statistics differ in these:
     - `takes_turns`: analyses that do not fit into one sum wait, so a plan may have more of them;
@@ -144,6 +146,7 @@ class Rules:
     spares_major_sites: bool = False
     has_fewer_exceptions: bool = False
     approves_sizes: bool = False
+    excuses_outages: bool = False
     takes_turns: bool = False
     has_extended_methods: bool = False
     counts_sites: bool = False
@@ -209,6 +212,7 @@ RULES_10: Final = replace(
     version=10,
     spares_major_sites=False,
     approves_sizes=True,
+    excuses_outages=True,
     scales_pivot_floor=True,
     narrows_ranges=True,
     tests_splines_jointly=True,

@@ -73,7 +73,7 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     assert "The newest global model: round 4" in text
     assert "1 update was rejected" in text
     assert "West <b>&</b> Co was rejected: it sent a model that makes the others' predictions worse" in text
-    assert "North committed to an update that never arrived, as after a crash." in text
+    assert "North committed to an update that did not arrive in time." in text
     assert "North was rejected" not in text
 
 

@@ -39,7 +39,7 @@ def test_the_command_prints_every_version():
     expected = {
         "rules": 10,
         "contract": 3,
-        "bundle": 4,
+        "bundle": 5,
         "node_directory": 4,
         "backup": 3,
         "protocol": "LFR-2",

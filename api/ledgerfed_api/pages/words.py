@@ -89,8 +89,6 @@ def verdict_kind(reason: Reason) -> str:
 
 def verdict_words(reason: Reason) -> str:
     """Return a verdict in words, to follow the member's name."""
-    if reason is Reason.WITHHELD:
-        return "committed to an update that never arrived, as after a crash"
     return "took part" if reason is Reason.ADMITTED else reason.words
 
 

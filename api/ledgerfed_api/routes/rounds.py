@@ -112,7 +112,7 @@ def list_updates(
     verdict: VerdictFilter = None,
     reason: Annotated[Reason | None, Query(description="Only with this reason")] = None,
 ) -> Response:
-    """In registry order: admitted, rejected, withheld and absent ones; empty until the documents are here."""
+    """In registry order: admitted, rejected, missing and absent ones; empty until the documents are here."""
     reasons = None if verdict is None else _REASONS[verdict]
     if reason is not None:
         reasons = frozenset({reason}) if reasons is None else reasons & {reason}

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.results import counted_cases as why
 from ledgerfed.audit.results.counted_cases import MemberCases
 from ledgerfed.audit.results.defences import Defences
@@ -164,7 +165,10 @@ def _left_out(found: Defences, name: Name) -> Iterator[str]:
                 "selects on the outcome; the ledger has neither their reason nor their number of cases"
             )
     told_elsewhere = Reason.ADMITTED, Reason.ABSENT, Reason.EXCLUDED
-    refused = (v for v in found.manifest.verdicts if v.reason not in told_elsewhere)
+    left_out = [v for v in found.manifest.verdicts if v.reason not in told_elsewhere]
+    if said := _few([name(verdict.index) for verdict in left_out if not is_refusal(verdict.reason)], ", "):
+        yield f"updates that did not arrive in time for round {found.manifest.round}: {said}"
+    refused = (verdict for verdict in left_out if is_refusal(verdict.reason))
     if said := _few([f"{name(verdict.index)} {verdict.reason.words}" for verdict in refused], "; "):
         yield f"rejected in round {found.manifest.round}, and without weight: {said}"
     if rare := [m for m in members if why.RARE_VALUES in m.reasons]:

@@ -20,6 +20,7 @@ OPEN: Final = OpenRules(
     copies=partial(copies_by_information, gates.copies),
     decision=decision.decision,
     private_scores=False,
+    scores_from_updates=True,
 )
 
 

@@ -14,6 +14,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ledgerfed.consensus import reputation
+from ledgerfed.consensus.outages import excuse_outages
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.hashing import MAX_NUMBER
@@ -48,7 +49,7 @@ def outcome_of(given: RoundInput, found: VerifiedSum, rules: SumRules) -> Outcom
     faulty = given.faulted | found.false_holders
     holders = {index: _holder(given, index, faulty) for index in given.config.committee}
     cases = min(MAX_NUMBER, sum(found.opened.cases))
-    return Outcome(
+    outcome = Outcome(
         federation=given.evidence.federation,
         round=given.evidence.round,
         base_model=given.base.hash(),
@@ -70,6 +71,7 @@ def outcome_of(given: RoundInput, found: VerifiedSum, rules: SumRules) -> Outcom
             descent=result.descent,
         ),
     )
+    return excuse_outages(given, outcome)
 
 
 def _verdict(index: int, found: VerifiedSum, judged: Verdict | None) -> Verdict:

@@ -98,7 +98,7 @@ def _check_entries(given: RoundInput, opened: OpenedSum, examined: Examined) -> 
         convicted_since = reason is Reason.FAULT and has_entry
         if reason is not None and not convicted_since:
             why = "sent an entry for another batch or model" if reason is Reason.WRONG_BASE else reason.words
-            _require(given, False, f"node {index} is on the roster despite {reason}: it {why}")
+            _require(given, False, f"node {index} is on the roster despite {reason.label}: it {why}")
 
 
 def _check_roster(given: RoundInput, terms: Terms, opened: OpenedSum) -> None:

@@ -146,7 +146,7 @@ def _model(given: RoundInput, weights: Mapping[int, int], shards: tuple[bytes, .
 def _aborted(why: str, verdicts: Sequence[Verdict]) -> RoundAbortedError:
     """Return the error with the number of each refusal, since an aborted round leaves no manifest."""
     refused = Counter(v.reason for v in verdicts if not v.admitted)
-    listed = ", ".join(f"{count} {reason}" for reason, count in sorted(refused.items()))
+    listed = ", ".join(f"{count} {reason.label}" for reason, count in sorted(refused.items()))
     return RoundAbortedError(f"{why} ({listed}); the round aborts")
 
 

@@ -2,7 +2,7 @@
 
 Rules:
 - V3 a validator holds an update only with all its shards, and a blob above `shard_limit` is no shard. So an
-  update that names one is withheld for every node, whether or not the node could fetch the blob;
+  update that names one is missing for every node, whether or not the node could fetch the blob;
 - V4 every shard is the canonical form of a difference of its length, and zero in the tensors that are not
   floating-point;
 - V5 the update claims at least one example, and its norm is at most `norm_bound`;

@@ -3,7 +3,7 @@
 It follows from the number of members and the basis, which `data.regression.features` chooses. `init`,
 `simulate`, the demonstration and the attack tables all use it. The thresholds that depend on chance are
 derived in `tasks.forecast.thresholds`; `python -m experiments.gate_limits` prints how near honest members
-come.
+come. A founder's settings then name the newest rules, which differ only in what absence costs.
 """
 
 from __future__ import annotations

@@ -67,6 +67,7 @@ def told_founder(home: Path, founder: Founder, decisions: Decisions, tell: Repor
     that its encoder does not make.
     """
     file = founded(home)
+    decisions = decisions.settled(None if file is None else file.config)
     if file is None:
         decisions = with_encodings(founder, decisions)
     else:

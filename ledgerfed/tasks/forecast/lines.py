@@ -137,6 +137,8 @@ def read_decisions(file: FounderFile) -> Decisions:
     for name, origin in (("encodings", "the modalities"), ("rule", "step")):
         if name in document:
             raise InvalidValueError(f"{name} is no setting: it follows from {origin}; remove it")
+    if "rules" in document:
+        raise InvalidValueError("rules is no setting: a new federation has the newest; remove it")
     for name in document.keys() & {*OPTIONS} - {"country"}:
         raise InvalidValueError(f"{name} concerns your own table; move it below [own]")
     if not isinstance(observed := document.get("observed", []), list):

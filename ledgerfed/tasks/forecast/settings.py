@@ -20,6 +20,7 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.protocol.versions import RULES, RULES_10
 from ledgerfed.released import keep_positions
 from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 
@@ -34,6 +35,7 @@ _USUAL: Final = {
     "country": "",
     "yearly": False,
     "short_term": False,
+    "rules": None,
 }
 """Keys that are written only if they have another value: earlier releases refuse them."""
 
@@ -46,7 +48,8 @@ class Decisions(Settings):
     docs/explanation/forecasting.md.
     `encodings` are those of the modalities in `observed`; the founder's node makes them from its files.
     `rule` is what the rows count, and `step` their mean distance (`series.frequency`). The public holidays
-    of `country` apply to members that name none of their own.
+    of `country` apply to members that name none of their own. A new federation names its `rules`; without
+    them, it has those that an inviter or a proposal of an earlier release means.
     """
 
     target: str
@@ -66,11 +69,15 @@ class Decisions(Settings):
     country: str = ""
     yearly: bool = False
     short_term: bool = False
+    rules: int | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
         if self.magnitude is not None:
             require_range("magnitude", self.magnitude, -30, 30)
+        if self.rules is not None:
+            RULES.require(self.rules, "the settings")
+            require_range("rules", self.rules, RULES_10.version, RULES.version)
         require_range("step", self.step, 1, LONGEST_STEP)
         require_range("rows", self.rows, 2, 1 << 20)
         require_range("horizon", self.horizon, 1, MOST_HORIZON)
@@ -88,8 +95,13 @@ class Decisions(Settings):
             raise InvalidValueError(f"a column is named twice in {', '.join(names)}; name each once")
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
-        """Return the decisions with the privacy and the `min_series` of a founded federation."""
-        return replace(Settings.in_force(self, config, members), min_series=config.min_series)
+        """Return the decisions with the privacy, `min_series` and `rules` of a founded federation."""
+        return replace(Settings.in_force(self, config, members), min_series=config.min_series).settled(config)
+
+    def settled(self, founded: FederationConfig | None) -> Self:
+        """Return a founder's decisions with the `rules` of its federation, or else the newest."""
+        rules = RULES_10.version if founded is None else founded.least_rules
+        return replace(self, rules=rules if rules >= RULES_10.version else None)
 
     def _require_calendar(self) -> None:
         frequency = self.frequency
@@ -158,7 +170,7 @@ class Decisions(Settings):
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
         """Return the configuration for `members` founding members on a chain with this block time."""
         config = self.applied(configuration(self.name, self.basis(), members), block_seconds)
-        config = replace(config, min_series=self.min_series)
+        config = replace(config, min_series=self.min_series, rules=self.rules or config.rules)
         if self.privacy is None:
             return config
         return self.privacy.applied(config, forecast_privacy(self.basis(), self.rows))

@@ -27,6 +27,7 @@ def succeed(request: Request, earlier: Decisions) -> Proposal:
         country=source.country or earlier.country,
         observed=(*earlier.observed, *(one for one in found.observed if one.modality in added)),
         encodings=(),
+        rules=None,
     )
     modalities = {
         one.name: settings_of(one, places[one.name]) if one.name in places else kept_settings(one)
@@ -42,7 +43,7 @@ def succeed(request: Request, earlier: Decisions) -> Proposal:
 
 def decisions_in_words(decisions: Decisions) -> dict[str, str]:
     """Return what is forecast from what, by subject."""
-    by_themselves = ("columns", "flags", "observed", "encodings", "rule")
+    by_themselves = ("columns", "flags", "observed", "encodings", "rule", "rules")
     plain = {key: value for key, value in decisions.own_document().items() if key not in by_themselves}
     return {
         **in_words(

@@ -22,6 +22,7 @@ from ledgerfed.node.rounds.task import Summands, TaskMaker
 from ledgerfed.node.runtime.progress import Reporter
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.node.runtime.site import Site
+from ledgerfed.node.runtime.storage.directory import founded
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.task import Recorder, Seat, Task
 from ledgerfed.protocol.configuration import FederationConfig
@@ -52,6 +53,9 @@ class Forecasting(Task):
         require_no_client(file)
         decisions = replace(read_decisions(file), privacy=file.privacy)
         return Chosen(decisions=decisions, source=file.table(decisions.target))
+
+    def known_keys(self) -> tuple[str, ...]:
+        return tuple(key for key in super().known_keys() if key != "rules")
 
     def lines(self, founder: Founder, size: int | None) -> Lines:
         return forecast_lines(_decisions(founder), founder.family, size)
@@ -91,8 +95,10 @@ class Forecasting(Task):
         return told_founder(home, founder, _decisions(founder), tell)
 
     def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
-        del home, tell
-        return with_encodings(founder, _decisions(founder)), ""
+        del tell
+        file = founded(home)
+        decisions = _decisions(founder).settled(None if file is None else file.config)
+        return with_encodings(founder, decisions), ""
 
     def check(self, site: Site, settings: Decisions) -> None:
         require_table(settings.name, site.source, site.client)
