@@ -48,7 +48,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: dist gas bench-api bench-chain bench-fit bench-links bench-series screenshots clean
 .PHONY: bench-accuracy bench-network bench-rounds bench-studies bench-traffic bench-crowd test-locks lowest-imports
 .PHONY: test-ci ci-with-torch ci-without-torch test-changed bench-ratios
-.PHONY: docs bench-flower bench-reputation system-programs chromium
+.PHONY: docs bench-flower bench-lines bench-reputation system-programs chromium
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -180,6 +180,10 @@ bench-traffic: $(VENV)/installed-test
 # ARGS="100", or "8 --before COMMIT --idle 60", or "4 --late 30".
 bench-crowd: $(VENV)/installed-test
 	@$(BIN)/python benchmarks/nodes/crowd.py $(or $(ARGS),25)
+
+# All cases take about half an hour. ARGS="listening --sites 4 --values 1000000 --mbit 2 --logs FOLDER".
+bench-lines: $(VENV)/installed-test
+	@PYTHONPATH=.:tests $(BIN)/python benchmarks/nodes/lines.py $(ARGS)
 
 # statsforecast takes about an hour; ARGS="--rival-series 200" gives it a sample.
 bench-series: $(VENV)/installed-test

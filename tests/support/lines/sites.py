@@ -41,7 +41,7 @@ RELEASE = "d8bc4538"
 POLL_SECONDS = 0.05
 
 Event = dict[str, Any]
-"""A node's JSON line, with the `time.monotonic()` `at` which it came, and each line's `bytes_sent` by then."""
+"""A node's JSON line, with the `time.monotonic()` `at` which it came, and each line's `bytes_sent` then."""
 
 
 class Site:
@@ -223,6 +223,7 @@ def _preload(source: Path) -> Preloaded:
         "from support.lines.site_main import main; main()",
         PYTHONPATH=os.pathsep.join(map(str, (source, source / "api", ROOT / "tests"))),
         PYTHONSAFEPATH="1",  # the working directory has today's code
+        PYTHONDONTWRITEBYTECODE="",  # else each copy compiles the modules that it imports
         OMP_NUM_THREADS="1",
         OPENBLAS_NUM_THREADS="1",
     )

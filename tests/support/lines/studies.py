@@ -1,9 +1,10 @@
-"""Studies on generated data for the sites behind the relay: the founder proposes, and all others approve."""
+"""Studies on generated data for the sites behind the relay: one proposes, and all others approve."""
 
 from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pandas as pd
@@ -11,6 +12,7 @@ import pandas as pd
 from support.lines import client
 from support.lines.sites import Site, Sites
 
+APPROVALS_AT_ONCE = 3
 PATIENTS = 300
 COLUMNS = """
 columns.age.range = [18, 100]
@@ -22,18 +24,33 @@ COX = '{name = "survival", kind = "cox", formula = "weeks ~ age + dose", event =
 
 
 def start_study(
-    sites: Sites, name: str, options: Sequence[object], inputs: Callable[[Site], Sequence[object]]
+    sites: Sites,
+    name: str,
+    options: Sequence[object],
+    inputs: Callable[[Site], Sequence[object]],
+    proposer: int = 0,
 ) -> None:
     """Propose a study with `options`, and approve it; `inputs` gives a site's own arguments."""
-    founder, *partners = sites
-    founder.run("study", "propose", name, *inputs(founder), *options, "--purpose", "Slow lines")
-    for partner in partners:
-        partner.wait("proposed", study=name)
-        partner.run("study", "approve", name, *inputs(partner), "--yes")
+
+    def approve(site: Site) -> None:
+        site.wait("proposed", study=name)
+        site.run("study", "approve", name, *inputs(site), "--yes")
+
+    sites[proposer].run(
+        "study", "propose", name, *inputs(sites[proposer]), *options, "--purpose", "Slow lines"
+    )
+    with ThreadPoolExecutor(APPROVALS_AT_ONCE) as pool:
+        list(pool.map(approve, (site for site in sites if site.number != proposer)))
 
 
 def start_network_study(
-    sites: Sites, name: str, *options: object, values: int, rounds: int, training_seconds: float = 0
+    sites: Sites,
+    name: str,
+    *options: object,
+    values: int,
+    rounds: int,
+    training_seconds: float = 0,
+    proposer: int = 0,
 ) -> None:
     """Start a study that trains so many `values`; nodes report its end as "finished"."""
     shutil.copy(client.__file__, sites.folder / "client.py")
@@ -42,16 +59,18 @@ def start_network_study(
         arguments = {"values": values, "site": site.number, "seconds": training_seconds}
         return ["--client=client.py:Client", *(f"--option={key}={value}" for key, value in arguments.items())]
 
-    start_study(sites, name, ["--rounds", rounds, *options], inputs)
+    start_study(sites, name, ["--rounds", rounds, *options], inputs, proposer)
 
 
-def start_statistics_study(sites: Sites, name: str, *options: object, analysis: str = COX) -> None:
+def start_statistics_study(
+    sites: Sites, name: str, *options: object, analysis: str = COX, proposer: int = 0
+) -> None:
     """Start an analysis of each site's `patients`; nodes report its end as "converged"."""
     (sites.folder / f"{name}.toml").write_text(f"{COLUMNS}analysis = [{analysis}]\n")
     for site in sites:
         patients(site, name).to_csv(sites.folder / f"{name}-{site.name}.csv", index=False)
     task = "--task", "statistics", "--option", f"plan={name}.toml"
-    start_study(sites, name, [*task, *options], lambda site: [f"{name}-{site.name}.csv"])
+    start_study(sites, name, [*task, *options], lambda site: [f"{name}-{site.name}.csv"], proposer)
 
 
 def patients(site: Site, study: str) -> pd.DataFrame:
