@@ -63,10 +63,10 @@ class LaneEnd(Protocol):
 class Answerers:
     """Answers the requests of one lane; a thread starts only when a request needs it."""
 
-    def __init__(self, name: str, at_once: int = MAX_AT_ONCE) -> None:
+    def __init__(self, name: str, at_once: int = MAX_AT_ONCE, threads: int = ANSWERERS) -> None:
         self._at_once = at_once
         self._places: dict[int, threading.Semaphore] = {}
-        self._pool = ThreadPoolExecutor(ANSWERERS, name)
+        self._pool = ThreadPoolExecutor(threads, name)
 
     def submit(self, sender: int, answer: Callable[[], None]) -> None:
         """Let a thread call `answer`, unless all places of this sender are taken, or the lane is closed."""

@@ -51,6 +51,8 @@ SILENT_SECONDS: Final = 30.0
 MOVE_SECONDS: Final = 600.0
 QUICK_SECONDS: Final = 0.1
 """The shortest time to wait for an answer, however fast the member usually is."""
+_LONGEST_WAIT, _WAIT_DECAY = 64.0, 0.95
+"""The largest factor on a usual time-out, and what an answer in time leaves of the factor."""
 MAX_A_SECOND: Final = 256
 PART_BYTES: Final = 1 << 18
 """A message counts as one, plus one for each PART_BYTES bytes."""
@@ -248,14 +250,16 @@ class PeerTracker:
     def note_answers(self, receiver: int, *, in_time: bool) -> None:
         """Record whether a member, or EVERYONE, answered in time; if not, the next time-out is twice as long.
 
-        A member's time-out stays long: its next answer may take as long as this one.
+        A member's time-out comes down slowly: its next answer may take as long as this one.
         """
         if not in_time:
-            self._waits[receiver] *= 2
+            self._waits[receiver] = min(2 * self._waits[receiver], _LONGEST_WAIT)
             if receiver != EVERYONE:
                 self._of(receiver).is_silent = True
         elif receiver == EVERYONE:
             self._waits[receiver] = 1.0
+        else:
+            self._waits[receiver] = max(1.0, _WAIT_DECAY * self._waits[receiver])
 
     def note_silence(self, asked: float) -> None:
         """Mark the members that have sent nothing since all were asked at `asked`, and say so once.

@@ -42,7 +42,7 @@ class StudyTransport(NodeTransport):
     """The network of the member `index` in the study `federation`. Use it in a `with` statement.
 
     `peers` are the study's members by its own registry index. Only the `entitled` addresses count among
-    them, now and later. While it `only_answers`, it sends no message, and its requests reach nobody.
+    them, now and later.
     Raises:
         ConflictError: the study has a transport on these links already.
     """
@@ -64,7 +64,7 @@ class StudyTransport(NodeTransport):
         self._lane = study_lane(federation.contract)
         self._peers = tuple(peers)
         self._places = _places(peers, {*entitled} - {keys.own.address, VACANT})
-        self._own_key, self.only_answers = OwnKey(), False
+        self._own_key = OwnKey()
         self._others_keys = OthersKeys(self._fetch_key, f"keys in {self._lane}")
         self._links.open_lane(self._lane, self)
 
@@ -129,21 +129,20 @@ class StudyTransport(NodeTransport):
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
         """Queue a message to every member; InvalidValueError: the data is too large."""
-        if not self.only_answers:
-            sealed = self._seal(_MESSAGE, None, _framed(Message(topic, sender, data)))
-            self._links.publish(self._lane, self._links.index, sealed)
+        sealed = self._seal(_MESSAGE, None, _framed(Message(topic, sender, data)))
+        self._links.publish(self._lane, self._links.index, sealed)
 
     def send(self, topic: str, sender: int, receiver: int, data: bytes) -> None:
         """Queue a message to one member, if it still is one; otherwise as `publish`."""
         address = self._address_of(receiver)
-        if (seat := self._present().get(address)) is not None and not self.only_answers:
+        if (seat := self._present().get(address)) is not None:
             sealed = self._seal(_MESSAGE, address, _framed(Message(topic, sender, data)))
             self._links.send(self._lane, self._links.index, seat, sealed)
 
     def publish_to(self, topic: str, sender: int, receivers: Collection[int], data: bytes) -> None:
         """Queue a message to some members, encrypted once; otherwise as `publish`."""
         present, wanted = self._present(), {*map(self._address_of, receivers)}
-        if (seats := [present[one] for one in wanted & present.keys()]) and not self.only_answers:
+        if seats := [present[one] for one in wanted & present.keys()]:
             sealed = self._seal(_MESSAGE, None, _framed(Message(topic, sender, data)), among=wanted)
             self._links.publish_to(self._lane, self._links.index, seats, sealed)
 
@@ -157,8 +156,6 @@ class StudyTransport(NodeTransport):
 
     def request_all(self, protocol: str, data: bytes, _sender: int) -> Iterator[tuple[int, bytes]]:
         """Ask all other members at once; yield (peer, answer) as answers arrive, without empty ones."""
-        if self.only_answers:
-            return
         question = self._question(None, protocol, data)
         for seat, sealed in self._links.request_all(self._lane, question, self._links.index):
             author = self._links.peers[seat].address
@@ -168,7 +165,7 @@ class StudyTransport(NodeTransport):
     def _ask(self, peer: int, protocol: str, data: bytes, ask: Callable[..., bytes]) -> bytes:
         address = self._address_of(peer)
         seat = self._present().get(address)
-        if seat is None or self.only_answers:
+        if seat is None:
             raise WaitTimeoutError(f"peer {peer} is no member of the study any more; ask another")
         question = self._question(address, protocol, data)
         try:

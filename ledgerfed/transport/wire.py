@@ -52,8 +52,8 @@ _log = logging.getLogger(__name__)
 STUCK_SECONDS: Final = 0.5
 PAUSE_SECONDS: Final = 4.0
 """TCP sends a lost segment again after 0.2 s at least, and doubles that: the fourth try comes after 3 s."""
-SLOW_SECONDS: Final = 5.0
-"""zenoh's default. It bounds how long a neighbour that trickles holds up others; `pieces` never wait."""
+SLOW_SECONDS: Final = 10.0
+"""How long a neighbour that trickles can hold up a message. `pieces` fit the queues, and do not wait."""
 LEASE_SECONDS: Final = 4.0
 """A neighbour that has sent nothing for so long counts as gone."""
 SHORT_BYTES: Final = 1 << 13

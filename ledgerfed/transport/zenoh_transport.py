@@ -4,7 +4,7 @@ No node on the way is trusted, neither members nor relays. Rules:
 - every message, request and answer is signed with its sender's node key, and accepted once (`peer_tracker`);
 - messages are sent from a bounded queue, so that no link delays the node's own work;
 - at most MAX_AT_ONCE requests of a member are answered at the same time, and its unread messages are limited;
-- long answers travel in pieces, so that they fill no link (`pieces`);
+- long answers and messages travel in pieces, so that they fill no link (`pieces`, `long_messages`);
 - each study has a lane of its own, with these limits for itself (`lanes`);
 - all members are asked regularly to introduce themselves. Their answers show which are silent, how long each
   takes, and where each listens, so a node that knows one address finds the others;
@@ -37,7 +37,7 @@ from ledgerfed.errors import (
 )
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.released import keep_released
 from ledgerfed.transport.crowd import CROWD, crowd_factor, version_of
@@ -53,10 +53,19 @@ from ledgerfed.transport.envelope import (
 from ledgerfed.transport.in_process import Message
 from ledgerfed.transport.lanes import OWN, Answerers, LaneEnd, Receivers, SendQueue, lane_of, largest_on
 from ledgerfed.transport.links import DYNAMIC, Links
+from ledgerfed.transport.long_messages import ANNOUNCEMENT, LONG_BYTES, PULL_SECONDS, Announcement
 from ledgerfed.transport.node_transport import NodeTransport
 from ledgerfed.transport.peer import TLS, Peer, Signs, twin_at
-from ledgerfed.transport.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
-from ledgerfed.transport.pieces import FIRST_BYTES, PIECE, FlowControl, Transfer, Unfinished, serve_piece
+from ledgerfed.transport.peer_tracker import HELLO_SECONDS, SILENT_SECONDS, PeerStatus, PeerTracker
+from ledgerfed.transport.pieces import (
+    FIRST_BYTES,
+    MOST_KEPT,
+    PIECE,
+    FlowControl,
+    Transfer,
+    Unfinished,
+    serve_piece,
+)
 from ledgerfed.transport.tunnel.address import is_one_port, place_of
 from ledgerfed.transport.tunnel.services import open_pins
 from ledgerfed.transport.tunnelled_links import tunnels_of
@@ -123,6 +132,8 @@ class ZenohTransport(NodeTransport):
         self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
         self._flow, self._piece_answerers = FlowControl(), Answerers(f"pieces of {index}", PIECES_AT_ONCE)
         self._offered, self._interrupted = Unfinished[bytes](), Unfinished[Transfer]()
+        self._takes_pieces: dict[bytes, bool] = {}
+        self._pullers: dict[int, Answerers] = {}
         root = f"ledgerfed/{federation.chain_id}/{federation.contract.hex()}"
         self._wire = Wire(root, index, self._hear, self._news.set)
         self._wire.follow(self._plan())
@@ -144,8 +155,8 @@ class ZenohTransport(NodeTransport):
         for thread in self._threads:
             thread.join()
         self._wire.close()
-        self._answerers.close()
-        self._piece_answerers.close()
+        for pool in (self._answerers, self._piece_answerers, *self._pullers.values()):
+            pool.close()
         for lane in tuple(self._lanes):
             self.close_lane(lane)
 
@@ -290,7 +301,8 @@ class ZenohTransport(NodeTransport):
                 if self._closed.wait(self._flow.reserve_turn(peer)):
                     break
                 size = self._flow.size(peer)
-                piece = self._ask_piece(peer, PIECE, transfer.question(size), size, max(left, HELLO_SECONDS))
+                seconds = min(max(left, HELLO_SECONDS), self._stretched(SILENT_SECONDS))
+                piece = self._ask_piece(peer, PIECE, transfer.question(size), size, seconds)
                 if piece is None:
                     break
                 if len(piece.received) != min(size, transfer.missing):
@@ -329,13 +341,34 @@ class ZenohTransport(NodeTransport):
 
     def _send(self) -> None:
         for topic, data, receiver in iter(self._outbox.take, None):
-            named, each = (EVERYONE, receiver) if isinstance(receiver, tuple) else (receiver, (receiver,))
-            credentials, _ = self._seal(Kind.GOSSIP, topic, named, data)
-            if receiver == EVERYONE:
-                self._wire.put(data, credentials)
-                continue
-            for one in each:  # zenoh addresses one node only with a query, which stays without an answer
-                self._wire.get(one, data, credentials, self._stretched(REQUEST_SECONDS))
+            if len(data) > LONG_BYTES:
+                self._send_long(topic, data, receiver)
+            else:
+                self._push(topic, data, receiver)
+
+    def _send_long(self, topic: str, data: bytes, receiver: Receivers) -> None:
+        named = receiver if isinstance(receiver, tuple) else (receiver,)
+        readers = [
+            peer.address
+            for index, peer in enumerate(self._peers.peers)
+            if index != self._index and (receiver == EVERYONE or index in named)
+        ]
+        if not all(self._takes_pieces.get(reader, True) for reader in readers):
+            self._push(topic, data, receiver)
+            return
+        name = keccak(self._session + word(self._counter.count()))
+        for reader in readers:
+            self._offered.keep(reader, name, data, len(data))
+        self._push(ANNOUNCEMENT, Announcement(name, len(data), topic).to_bytes(), receiver)
+
+    def _push(self, topic: str, data: bytes, receiver: Receivers) -> None:
+        named, each = (EVERYONE, receiver) if isinstance(receiver, tuple) else (receiver, (receiver,))
+        credentials, _ = self._seal(Kind.GOSSIP, topic, named, data)
+        if receiver == EVERYONE:
+            self._wire.put(data, credentials)
+            return
+        for member in each:  # zenoh addresses one node only with a query, which stays without an answer
+            self._wire.get(member, data, credentials, self._stretched(REQUEST_SECONDS))
 
     def _stretched(self, seconds: float) -> float:
         """Return a time-out for this number of members: among many, a node may be busy for long."""
@@ -384,6 +417,7 @@ class ZenohTransport(NodeTransport):
             key = (before if envelope.sender < len(before) else self._peers.peers)[envelope.sender].address
             if envelope.kind is Kind.HELLO:
                 self._versions[key] = version_of(envelope.session)
+                self._takes_pieces[key] = isinstance(heard, zenoh.Query) and bool(first_bytes_of(heard))
             if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data, key)):
                 self._greet(envelope.sender)
 
@@ -399,6 +433,9 @@ class ZenohTransport(NodeTransport):
         """Do what a message is for. zenoh ends a request without an answer when nobody refers to it."""
         if lane_of(envelope.topic) != OWN:
             self._take_on_lane(heard, envelope, data, key)
+        elif envelope.kind is Kind.GOSSIP and envelope.topic == ANNOUNCEMENT:
+            with suppress(InvalidValueError):  # a faulty member's
+                self._take_long(envelope.sender, Announcement.from_bytes(data), key)
         elif envelope.kind is Kind.GOSSIP:
             self._deliver(Message(envelope.topic, envelope.sender, data, key))
         elif isinstance(heard, zenoh.Sample):
@@ -412,6 +449,26 @@ class ZenohTransport(NodeTransport):
             )
         elif envelope.kind is Kind.REQUEST:
             self._answerers.submit(envelope.sender, partial(self._answer, heard, envelope, data))
+
+    def _take_long(self, sender: int, announced: Announcement, key: bytes) -> None:
+        """Have a long message pulled and delivered, unless it is of a study that is not for this node."""
+        opened = self._lanes.get(announced.topic)
+        if lane_of(announced.topic) != OWN and (opened is None or not opened[0].admits(key)):
+            return
+
+        def pull() -> None:
+            transfer = Transfer(announced.name, announced.size, bytearray())
+            self._pull(sender, transfer, time.monotonic() + PULL_SECONDS)
+            if transfer.missing or self._peers.peers[sender].address != key:
+                return
+            if opened is None:
+                self._deliver(Message(announced.topic, sender, bytes(transfer.received), key))
+            elif opened is self._lanes.get(announced.topic):
+                opened[0].deliver(key, bytes(transfer.received))
+
+        if sender not in self._pullers:
+            self._pullers[sender] = Answerers(f"long messages of {sender}", MOST_KEPT, threads=1)
+        self._pullers[sender].submit(sender, pull)
 
     def _take_on_lane(
         self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes, key: bytes
@@ -480,7 +537,9 @@ class ZenohTransport(NodeTransport):
                     self.has_twin, self.trouble = True, twin_at(said.url or "another machine")
                 self._met.set()
 
-        self._wire.get(receiver, age, credentials, self._stretched(HELLO_SECONDS), meet)
+        self._wire.get(
+            receiver, age, credentials, self._stretched(HELLO_SECONDS), meet, first_bytes=FIRST_BYTES
+        )
 
     def _plan(self) -> Plan:
         """Return the links that this node should have now."""
