@@ -116,6 +116,8 @@ class NodeAgent:
         try:
             node.follow()
             node.listener.listen()
+            if not node.chain.obstacle:  # before the task, which may fetch for longer than a proof has
+                self._challenger.send_due_proof()
             self._lateness.look()
             self.witnesses.listen()
             self._statements.listen()
@@ -123,7 +125,6 @@ class NodeAgent:
             if node.chain.obstacle:
                 self._leave_epoch()
                 return before != (node.chain.view.transcript, node.reporter.actions_taken)
-            self._challenger.send_due_proof()
             if last_round is None or node.chain.view.round <= last_round:
                 self._act()
             elif not self.witnesses.confirm_epoch():

@@ -202,8 +202,9 @@ def test_a_hanging_client_is_waited_for_once_and_an_update_that_is_too_old_is_dr
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("lost", "blocks"), [(3, WINDOWS.commit // 4), (2, WINDOWS.score // 2)])
-def test_a_member_lost_after_its_commitment_costs_a_grace_or_its_turn_as_relayer(new_world, lost, blocks):
+@pytest.mark.parametrize("lost", [3, 2])
+def test_a_member_lost_after_its_commitment_is_awaited_as_in_an_outage_and_aborts_nothing(new_world, lost):
+    blocks = min(9 * WINDOWS.commit // 4, 3 * WINDOWS.score // 4)
     sites = Sites(new_world)
     world = sites.world
     sites.run(1, until=lambda: world.view().phase is Phase.SEALED)
