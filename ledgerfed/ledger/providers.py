@@ -8,11 +8,12 @@ import os
 import socket
 import time
 from collections.abc import Callable
+from concurrent.futures import Future, as_completed, wait
+from contextvars import copy_context
 from functools import cache
 from threading import Lock, Thread
 from typing import Any, Final
 
-from requests import ReadTimeout
 from web3 import HTTPProvider, IPCProvider, WebSocketProvider
 from web3.providers import JSONBaseProvider
 from web3.providers.ipc import PersistentSocket
@@ -27,7 +28,8 @@ from ledgerfed.transport.tunnel.session import session_at
 CONNECT_SECONDS: Final = 5.0
 """A machine that is switched off refuses no connection; the next endpoint should not wait long for that."""
 SILENT_SECONDS: Final = 4.0
-"""A kept connection that brings no byte of an answer for so long is given up for a new one."""
+SLOW_FACTOR: Final = 4
+"""A call is hedged after SILENT_SECONDS, or so many times as long as the last answer took."""
 _REPEATABLE: Final = ("eth_", "debug_get", "net_", "web3_")
 """The methods that do no harm if they arrive twice, but for eth_sendTransaction. Others mine or set time."""
 _SILENT: Final = logging.Logger("websockets", logging.CRITICAL + 1)
@@ -54,8 +56,9 @@ def _by_id(responses: Any) -> Any:
 class _Http(HTTPProvider):
     """Keeps connections open between calls. A firewall or proxy may forget them all, and tell neither end.
 
-    So a call that meets silence is sent once more, on a new connection and with the rest of its time. A
-    server whose last answer was slow gets twice that time first: it is not asked everything twice.
+    So a call that meets silence is hedged: it is sent once more on a new connection, and the first answer
+    counts. The first try is not given up, and slow answers put the hedge off, since a server that is only
+    busy would get busier with each new connection.
     """
 
     def __init__(self, endpoint: str, timeout: float) -> None:
@@ -80,20 +83,35 @@ class _Http(HTTPProvider):
         patience = self._patience
         if not may_repeat or 2 * patience > self._timeout:
             return self._post(request, self._timeout)
-        try:
-            return self._post(request, patience)
-        except ReadTimeout:
-            return self._post(request, self._timeout - patience)
+        first = self._start(request, self._timeout)
+        if wait([first], patience).done:
+            return first.result()
+        self.close()
+        second = self._start(request, self._timeout - patience)
+        for attempt in as_completed([first, second]):
+            if attempt.exception() is None:
+                return attempt.result()
+        return first.result()
+
+    def _start(self, request: bytes, seconds: float) -> Future[Any]:
+        """Post in a daemon thread: an executor's would keep the program from ending while it hangs."""
+        answer: Future[Any] = Future()
+
+        def post() -> None:
+            try:
+                answer.set_result(self._post(request, seconds))
+            except Exception as error:  # noqa: BLE001 - the caller raises it
+                answer.set_exception(error)
+
+        Thread(target=copy_context().run, args=(post,), name="chain call", daemon=True).start()
+        return answer
 
     def _post(self, request: bytes, seconds: float) -> Any:
         asked_at = time.monotonic()
         limits = min(CONNECT_SECONDS * slack(), self._timeout), seconds
-        try:
-            response = self._session.post(self._url, request, headers=self._headers, timeout=limits)
-        except ReadTimeout:
-            self.close()
-            raise
-        self._patience = max(SILENT_SECONDS * slack(), 2 * (time.monotonic() - asked_at))
+        response = self._session.post(self._url, request, headers=self._headers, timeout=limits)
+        slow_seconds = min(SLOW_FACTOR * (time.monotonic() - asked_at), self._timeout / 2)
+        self._patience = max(SILENT_SECONDS * slack(), slow_seconds)
         response.raise_for_status()
         return self.decode_rpc_response(response.content)
 

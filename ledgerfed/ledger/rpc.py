@@ -110,11 +110,6 @@ class JsonRpc:
         del seen, due, wake, is_idle
         return False
 
-    def _hang_up(self) -> None:
-        """Close the idle connections, so that the next call dials anew."""
-        if self._connection is not None:
-            self._connection.failover.close()
-
     def _connected(self) -> Connection:
         with self._connecting:
             if self._connection is None:

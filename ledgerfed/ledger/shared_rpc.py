@@ -59,15 +59,7 @@ class SharedRpc(JsonRpc):
         self._feed: BlockFeed | None = None
         if may_feed or polling:
             head, polling = partial(self._latest, FRESH_SECONDS), polling or Polling()
-            self._feed = BlockFeed(
-                url,
-                self._take,
-                head,
-                polling=polling,
-                has_stream=may_feed,
-                on_break=self._hang_up,
-                clock=clock,
-            )
+            self._feed = BlockFeed(url, self._take, head, polling=polling, has_stream=may_feed, clock=clock)
         self._room = KEPT_OF_A_STREAM if may_feed else KEPT_BLOCKS
         self._fed: _Block | None = None
         self._mined_in = 0

@@ -47,9 +47,8 @@ def test_one_call_gets_past_all_forgotten_connections(remote_chain, monkeypatch)
 
 
 @pytest.mark.slow
-def test_a_silent_stream_costs_seconds_and_no_call_waits_after_it(remote_chain, monkeypatch):
+def test_a_silent_stream_costs_seconds(remote_chain):
     chain, url, line = remote_chain
-    monkeypatch.setattr(providers, "SILENT_SECONDS", PATIENCE)
     rpc, live, woken = SharedRpc(url, may_feed=True), threading.Event(), threading.Event()
     rpc.call("eth_chainId")
     rpc.watch(0, 0, live.set)
@@ -79,3 +78,22 @@ def test_a_server_that_turns_slow_gets_one_harmless_call_twice_at_most(monkeypat
         rpc = JsonRpc(origin)
         assert [rpc.call(method) for _ in range(3)] == ["0x1"] * 3
     assert len(calls) <= 3 + repeats
+
+
+def test_the_late_answer_of_a_busy_server_counts_if_it_refuses_the_second_try(monkeypatch):
+    monkeypatch.setattr(providers, "SILENT_SECONDS", 0.05)
+    calls, refused = [], threading.Event()
+
+    def answer(_path, body):
+        calls.append(body)
+        if len(calls) == 3:
+            refused.set()
+            return 503, "busy"
+        if len(calls) == 2:
+            refused.wait(PATIENCE)
+            time.sleep(0.1)
+        return 200, {"result": "0x1"}
+
+    with answering(answer) as origin:
+        rpc = JsonRpc(origin, attempts=1)
+        assert [rpc.call("eth_chainId") for _ in range(2)] == ["0x1"] * 2

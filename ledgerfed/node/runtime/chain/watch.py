@@ -18,6 +18,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import lru_cache
 from statistics import median_low
 from typing import Final
 
@@ -129,6 +130,10 @@ class ChainWatch:
         from ledgerfed.ledger.chain import block_number
         from ledgerfed.ledger.rpc import JsonRpc
 
+        @lru_cache(maxsize=1)  # a busy host pays far more for a new connection than for an answer
+        def connect(url: str) -> JsonRpc:
+            return JsonRpc(url, attempts=1, timeout=ASK_SECONDS * slack())
+
         pause = ASK_SECONDS
         while not over.wait(pause):
             seen = self.sight()
@@ -137,7 +142,7 @@ class ChainWatch:
             if url is not None and self.is_due():
                 pause = ASK_SECONDS
                 try:
-                    self.saw(block_number(JsonRpc(url, attempts=1, timeout=ASK_SECONDS * slack())))
+                    self.saw(block_number(connect(url)))
                 except LedgerFedError as error:
                     self.failed(error)
 
