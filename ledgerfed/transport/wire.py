@@ -60,7 +60,7 @@ SHORT_BYTES: Final = 1 << 13
 """Messages up to this size take long to fill a link."""
 PARTING_SECONDS: Final = 2.0
 """How long a session that is to be closed waits for the end of its links."""
-RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 120.0
+RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 240.0
 """After so long without any message the node reconnects; then after twice as long, and so on."""
 _FIRST: Final = "first"
 _SETTINGS: Final = {

@@ -282,6 +282,8 @@ class ZenohTransport(NodeTransport):
         self, peer: int, protocol: str, subject: bytes, begin: Callable[[], Transfer | None], seconds: float
     ) -> bytes | None:
         """Continue an interrupted transfer, or `begin` one; return the answer if it is whole in time."""
+        if peer >= len(self._peers.peers):  # of an epoch that the links do not know yet
+            return None
         deadline = time.monotonic() + self._stretched(seconds)
         member, request = self._peers.peers[peer].address, keccak(protocol.encode() + b"\0" + subject)
         transfer = self._interrupted.take(member, request)

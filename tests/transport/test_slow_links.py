@@ -119,6 +119,13 @@ def test_a_neighbour_that_takes_no_shards_holds_up_no_messages(star: SimpleNames
     assert star.hub.neighbours() == {star.near.identity, star.other.identity}
 
 
+@pytest.mark.slow
+def test_a_neighbour_that_trickles_holds_up_a_message_for_seconds(link: SimpleNamespace) -> None:
+    link.rest, began = 0.1, time.monotonic()  # the message would take 100 s
+    link.sender.put(bytes(16_000_000), b"")
+    assert time.monotonic() - began < 2 * wire.SLOW_SECONDS
+
+
 def test_a_pause_ends_the_link_at_last(star: SimpleNamespace) -> None:
     star.hub._stalls._pause = 2 * wire.STUCK_SECONDS
     until(lambda: star.far.identity not in star.hub.neighbours())

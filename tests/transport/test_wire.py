@@ -31,5 +31,6 @@ def test_the_longer_all_are_silent_the_more_rarely_links_are_made_anew(
         assert relinked(500) == [130, 190, 310]
         links._take("a message")
         assert relinked(560) == [530]
+        assert relinked(1500) == [590, 710, 950, 1190, 1430], "four minutes at most"
     finally:
         links.close()

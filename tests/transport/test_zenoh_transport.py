@@ -668,3 +668,37 @@ def test_the_more_members_there_are_the_less_often_they_ask_each_other(
         return before == [sight.messages for node in nodes for sight in node.sights()]
 
     until(is_quiet)
+
+
+def test_nodes_that_take_no_pieces_get_whole_answers_and_messages(new_town, monkeypatch) -> None:
+    monkeypatch.setattr(zenoh_transport, "first_bytes_of", lambda _: None)
+    monkeypatch.setattr(zenoh_transport, "serve_piece", lambda *_: b"")
+    asker, author = new_town(2).start_all()
+    until(lambda: author._takes_pieces)
+    long = os.urandom(1 << 20)
+    author.serve(1, "blob", lambda *_: long)
+    author.publish("leaves", 1, long)
+    assert asker.request_bulk(1, "blob", b"", 0, PATIENCE) == long
+    assert heard(asker, 1)[0].data == long
+
+
+@pytest.mark.parametrize("length", [0, 1, 1 << 20])
+def test_a_piece_of_another_length_ends_its_transfer(new_town, monkeypatch, length: int) -> None:
+    asked = []
+    monkeypatch.setattr(zenoh_transport, "serve_piece", lambda *_: asked.append(1) or bytes(length))
+    asker, author = new_town(2).start_all()
+    author.serve(1, "blob", lambda *_: bytes(40_000))
+    with pytest.raises(WaitTimeoutError):
+        asker.request_bulk(1, "blob", b"", 0, PATIENCE)
+    assert len(asked) == 1
+
+
+@pytest.mark.parametrize("peer", [2, 3])
+def test_a_long_request_to_an_absent_member_ends_early(new_town, peer: int) -> None:
+    town = new_town(3, {0})
+    asker = town.start_all()[1]
+    town.stop(2)
+    began = time.monotonic()
+    with pytest.raises(WaitTimeoutError):
+        asker.request_bulk(peer, "blob", b"", 1, 80)
+    assert time.monotonic() - began < 15
