@@ -3,15 +3,17 @@
 Every node is a process of its own with default settings, forked after the imports. Each site has 300
 generated rows. A study is measured from the last approval until every site has the result, and then until
 every site has all evidence. The last member's bundle is verified. `--before COMMIT` runs that commit's nodes
-first.
+first, and ends with status 1 if the study takes more CPU today, evidence included.
 """
 
 from __future__ import annotations
 
 import argparse
+import compileall
 import gc
 import importlib
 import io
+import math
 import multiprocessing
 import os
 import pkgutil
@@ -39,6 +41,8 @@ from ledgerfed.node.rounds.trainer import Trainer
 FORK = multiprocessing.get_context("fork")
 CALLS = FORK.Value("q", 0)
 STUDY, ROWS, AT_ONCE = "cox", 300, 12
+ROOT = Path(__file__).parents[2]
+STUDY_CPU = "study-cpu.txt"
 YEAR = 365 * 86_400
 PACKAGES = "node transport ledger store membership consensus sdk audit data.tables tasks.statistics"
 PLAN = """
@@ -189,14 +193,15 @@ def blobs_of(name: str) -> int:
     return sum(file.is_file() for file in Path(name, "studies", STUDY, "blobs").rglob("*"))
 
 
-def measure(nodes: Consortium, asked: argparse.Namespace) -> None:
+def measure(nodes: Consortium, asked: argparse.Namespace) -> float:
+    """Report each stage; return the CPU seconds from the last approval until all have the evidence."""
     founder, last, mark = nodes.names[0], nodes.names[-1], nodes.read()
     found(nodes, asked.late)
     mark = nodes.report("founding", mark)
     approve(nodes)
-    mark = nodes.report("approvals", mark)
+    approved = nodes.report("approvals", mark)
     nodes.until_said('"converged"', nodes.names)
-    mark = nodes.report("until the result", mark)
+    mark = nodes.report("until the result", approved)
     sums = log_of(founder).count('"event": "certified"')
     aborts = sum(log_of(name).count('"event": "abort"') for name in nodes.names)
     say(f"{sums} sums, {aborts} aborts, {nodes.memory():.1f} GB")
@@ -204,7 +209,7 @@ def measure(nodes: Consortium, asked: argparse.Namespace) -> None:
         say(line)
     held = blobs_of(founder)
     nodes.until("all evidence", lambda name: blobs_of(name) >= held - 2, nodes.names)
-    nodes.report("until all have the evidence", mark)
+    complete = nodes.report("until all have the evidence", mark)
     command("audit", "export", "-o", "bundle.zip", "--study", STUDY, "--dir", last)
     say(f"{last}: " + re.findall("(?m)^VERIFIED.*", command("audit", "verify", "bundle.zip"))[0][:80])
     if asked.idle:
@@ -214,6 +219,22 @@ def measure(nodes: Consortium, asked: argparse.Namespace) -> None:
         nodes.report("idle", mark)
         grown = (size_of(Path(founder)) - size) * YEAR / asked.idle
         say(f"the host's directory grows by {grown / 1e6:.0f} MB a year")
+    return sum(complete.cpu) - sum(approved.cpu)
+
+
+def measure_commit(asked: argparse.Namespace, scratch: Path) -> float:
+    """Run this benchmark with the nodes of the commit `--before`, and return what `measure` does."""
+    archive, folder = subprocess.check_output(["git", "archive", asked.before]), scratch / "before"
+    subprocess.run(["tar", "-x", "-C", scratch], input=archive, check=True)
+    for source in (scratch, ROOT):  # else each node of one side would compile what it imports late
+        for package in ("ledgerfed", "chain_devnet", "api"):
+            compileall.compile_dir(source / package, quiet=1)
+    options = [f"--{key}={getattr(asked, key)}" for key in ("late", "idle", "patience")]
+    path = f"{scratch}:{scratch}/api"
+    words = sys.executable, __file__, str(asked.members), *options, f"--folder={folder}"
+    if subprocess.run(words, env=os.environ | {"PYTHONPATH": path}, check=False).returncode:
+        return math.nan  # it has said why, and today's nodes are still measured
+    return float((folder / STUDY_CPU).read_text())
 
 
 def preload() -> None:
@@ -243,23 +264,24 @@ def main() -> None:
     asked = parser.parse_args()
     with tempfile.TemporaryDirectory() as scratch:
         if asked.before:
-            archive = subprocess.check_output(["git", "archive", asked.before])
-            subprocess.run(["tar", "-x", "-C", scratch], input=archive, check=True)
-            same = [f"--{key}={getattr(asked, key)}" for key in ("late", "idle", "patience")]
-            earlier = os.environ | {"PYTHONPATH": f"{scratch}:{scratch}/api"}
             say(asked.before)
-            subprocess.run([sys.executable, __file__, str(asked.members), *same], env=earlier, check=False)
+            cpu_before = measure_commit(asked, Path(scratch))
             say("today")
         (folder := asked.folder or Path(scratch, "nodes")).mkdir()
         preload()
         with chdir(folder):
             nodes = Consortium(asked.members, asked.patience)
             try:
-                measure(nodes, asked)
+                cpu = measure(nodes, asked)
+                Path(STUDY_CPU).write_text(str(cpu))
             finally:
                 for process in nodes.processes.values():
                     process.kill()
                     process.join()
+    if asked.before:
+        ratio = cpu / cpu_before
+        say(f"CPU of the study with its evidence: {cpu:.1f} s, {cpu_before:.1f} s before; ratio {ratio:.2f}")
+        sys.exit(0 if ratio <= 1 else 1)
 
 
 if __name__ == "__main__":
