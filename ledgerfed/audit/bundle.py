@@ -7,6 +7,8 @@ Rules of a bundle:
 - version 3 is that of a network federation, and only that: `shards/<keccak-256>` follow, whose names are
   their digests. They are written and read one at a time, and count for no limit of size;
 - version 4 is that of a consortium's study, and only that: it has answers.json, and shards if it needs them;
+- version 5 is version 4 with lacking.json, which names the certified rounds that follow the bundle's end. A
+  whole bundle never has it;
 - its files together are no longer than the archive, so that reading it cannot take more memory than its size;
 - the bytes equal their own re-encoding, so the same history gives the same archive, and nothing can hide
   between entries, in a second entry of the same name or in a compressed one that expands.
@@ -21,13 +23,14 @@ import os
 import re
 import zipfile
 import zlib
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
 from typing import BinaryIO, ClassVar
 
 from ledgerfed.audit.history import NO_PROOFS, FederationHistory, read_history, without_log_indices
+from ledgerfed.audit.round_checks import standing
 from ledgerfed.audit.shards import ShardFile, Shards, require_shard
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError, VerificationError
 from ledgerfed.files import write_whole
@@ -36,16 +39,17 @@ from ledgerfed.protocol.charter import SignedAnswer
 from ledgerfed.protocol.configuration import PROTOCOL, require_known_protocol
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.hashing import RoundNumber, to_hex
 from ledgerfed.protocol.versions import BUNDLE
 from ledgerfed.version import VERSION
 
-_PLAIN, _WITH_SHARDS, _OF_STUDY = 2, 3, 4
+_PLAIN, _WITH_SHARDS, _OF_STUDY, _INCOMPLETE = 2, 3, 4, 5
 FORMAT = BUNDLE.named(_PLAIN)
 MAX_BUNDLE_BYTES = 1 << 30
 """Of all files but the shards, which are held in memory together, and of each shard."""
 MANIFEST, CONFIG, CHAIN, PROOFS = "manifest.json", "config.json", "chain.json", "proofs.rlp"
 ANSWERS, BLOBS, SHARDS = "answers.json", "blobs/", "shards/"
+LACKING = "lacking.json"
 _BLOB_NAME = re.compile(r"blobs/[0-9a-f]{64}")
 _HASHED_NAME = re.compile(r"(blobs|shards)/[0-9a-f]{64}")
 _HEADER_BYTES = 30
@@ -78,6 +82,23 @@ class _LaterAnswers(Document):
 
 
 @dataclass(frozen=True, slots=True)
+class _LackingRounds(Document):
+    """The content of lacking.json."""
+
+    rounds: tuple[RoundNumber, ...]
+
+    def after(self, history: FederationHistory) -> tuple[int, ...]:
+        """Return the rounds; InvalidValueError: they cannot follow this history."""
+        last = max((certified.round for certified in standing(history.events)), default=0)
+        if not self.rounds or self.rounds[0] <= last or [*self.rounds] != sorted({*self.rounds}):
+            raise InvalidValueError(
+                f"{LACKING} must name rounds after round {last} in ascending order, got "
+                f"{[*self.rounds]!s:.80}; export the bundle again"
+            )
+        return self.rounds
+
+
+@dataclass(frozen=True, slots=True)
 class Archive:
     """The files of a bundle by name, digests checked, and the SHA-256 of the whole archive.
 
@@ -105,6 +126,9 @@ class Archive:
             raise InvalidValueError(
                 f"{MANIFEST} is about {_name(self.federation)}, {CHAIN} about {_name(history.federation)}"
             )
+        if LACKING in self.files:
+            lacking = _LackingRounds.from_bytes(self.files[LACKING])
+            history = replace(history, lacking_rounds=lacking.after(history))
         if ANSWERS in self.files:
             return replace(history, answers=_LaterAnswers.from_bytes(self.files[ANSWERS]).answers)
         return history
@@ -125,6 +149,8 @@ def write_bundle(
     files |= {BLOBS + name.hex(): blob for name, blob in history.blobs.items()}
     if history.answers is not None:
         files[ANSWERS] = _LaterAnswers(history.answers).to_bytes()
+    if history.lacking_rounds:
+        files[LACKING] = _LackingRounds(history.lacking_rounds).to_bytes()
     software = f"ledgerfed {VERSION}"
     files[MANIFEST] = manifest_bytes(files, history.federation, software, has_shards=bool(history.shards))
     _require_size(path, sum(map(len, files.values())))
@@ -202,8 +228,14 @@ def manifest_bytes(
     files: Mapping[str, bytes], federation: Federation, software: str, *, has_shards: bool = False
 ) -> bytes:
     """Return manifest.json for the other files of a bundle, its shards apart."""
-    named = BUNDLE.named(_OF_STUDY if ANSWERS in files else _WITH_SHARDS if has_shards else _PLAIN)
+    named = BUNDLE.named(_version_for(files, has_shards=has_shards))
     return _Manifest(named, federation, software, _digests(files)).to_bytes()
+
+
+def _version_for(names: Collection[str], *, has_shards: bool) -> int:
+    if ANSWERS in names:
+        return _INCOMPLETE if LACKING in names else _OF_STUDY
+    return _WITH_SHARDS if has_shards else _PLAIN
 
 
 def encode_archive(files: Mapping[str, bytes]) -> bytes:
@@ -298,8 +330,8 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
 
     Where it names none, the files say which is meant, and the checks that follow say what is wrong.
     """
-    assumed = _WITH_SHARDS if any(name.startswith(SHARDS) for name in archive.namelist()) else _PLAIN
-    assumed = _OF_STUDY if ANSWERS in archive.namelist() else assumed
+    names = archive.namelist()
+    assumed = _version_for(names, has_shards=any(name.startswith(SHARDS) for name in names))
     try:
         if archive.getinfo(MANIFEST).compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
             return assumed
@@ -317,7 +349,8 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
 def _require_names(path: Path, entries: list[zipfile.ZipInfo], format_version: int) -> None:
     seen: set[str] = set()
     needed = {MANIFEST, CONFIG, CHAIN} | ({PROOFS} if format_version > 1 else set())
-    needed |= {ANSWERS} if format_version == _OF_STUDY else set()
+    needed |= {ANSWERS} if format_version >= _OF_STUDY else set()
+    needed |= {LACKING} if format_version == _INCOMPLETE else set()
     hashed = _HASHED_NAME if format_version >= _WITH_SHARDS else _BLOB_NAME
     for entry in entries:
         name = entry.filename

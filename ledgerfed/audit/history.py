@@ -54,7 +54,8 @@ class FederationHistory:
     where the chain or its endpoint does not provide them. `shards` are those of a network's genesis model and
     available updates, by keccak-256; they may be read only when asked for (`audit.shards`).
     A study of a consortium has its charter among the blobs, and its members' later `answers`
-    (`audit.charter`); any other federation has None.
+    (`audit.charter`); any other federation has None. Its `lacking_rounds` are the certified rounds after
+    the `head` that are left out because its site lacks evidence; that is the exporter's word.
 
     `log_index` counts the events here from 0: no proof shows how many logs of other contracts come before in
     a block.
@@ -69,6 +70,7 @@ class FederationHistory:
     proofs: Mapping[bytes, bytes]
     shards: Mapping[bytes, bytes] = field(default_factory=dict)
     answers: tuple[SignedAnswer, ...] | None = None
+    lacking_rounds: tuple[int, ...] = ()
 
     def __post_init__(self) -> None:
         require_hash("the code hash", self.code_hash)

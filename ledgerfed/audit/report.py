@@ -35,7 +35,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Drift, Manifest
+from ledgerfed.protocol.manifest import Drift, Manifest, Reason
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.replay.words import Names, namer
 from ledgerfed.protocol.task import CONSORTIUM
@@ -226,7 +226,8 @@ class AuditReport:
     failed. `charter` says who has agreed to a study of a consortium, if that step passed. `genesis` is the
     first transcript. `checkpoint` has the two hashes that another member can confirm, if step 6 passed; it is
     `confirmed` if the trust inputs have the same. `linked`: a predecessor's bundle was compared.
-    `updates` is the table of updates, if no step failed.
+    `updates` is the table of updates, if no step failed. `lacking_rounds` are the later certified rounds that
+    the bundle says it lacks.
     """
 
     digest: bytes | None
@@ -257,6 +258,7 @@ class AuditReport:
     confirmed: bool = False
     linked: bool = False
     updates: tuple[UpdateRow, ...] = field(default=(), repr=False)
+    lacking_rounds: tuple[int, ...] = ()
 
     @property
     def passed(self) -> bool:
@@ -349,6 +351,11 @@ class AuditReport:
         return f"{count} {'warning' if count == 1 else 'warnings'} of harmful updates"
 
     @property
+    def on_lacking(self) -> str:
+        """What the verdict must add about certified rounds that are left out; empty if none is known."""
+        return lacking_words(self.lacking_rounds)
+
+    @property
     def on_task(self) -> str:
         """What the verdict must add about a plug-in task; empty for a built-in one."""
         return plug_in_note(self.config)
@@ -392,7 +399,7 @@ class AuditReport:
             return f"REJECTED at step {failed.number} ({failed.title}): {failed.found}"
         certified = sum(r.phase == "certified" for r in self.rounds)
         rounds = f"VERIFIED: {len(self.rounds)} rounds, {certified} certified"
-        parts = (rounds, self.on_harm, self.on_scores, self.on_task, origin)
+        parts = (rounds, self.on_lacking, self.on_harm, self.on_scores, self.on_task, origin)
         return "; ".join(filter(None, parts))
 
     @property
@@ -421,6 +428,7 @@ class AuditReport:
             "passed": self.passed,
             "trusted": self.trusted,
             "complete": self.complete,
+            "lacking_rounds": [*self.lacking_rounds],
             "checkpoint": plain(self.checkpoint),
             "confirmed": self.confirmed,
             "proved_by": None if self.proved_by is None else to_hex(self.proved_by.hash),
@@ -490,8 +498,16 @@ class AuditReport:
         yield self.verdict
 
 
+def lacking_words(rounds: tuple[int, ...]) -> str:
+    """Return what the verdict says of a bundle that lacks these certified rounds; empty for none."""
+    if not rounds:
+        return ""
+    noun = "round" if len(rounds) == 1 else "rounds"
+    return f"INCOMPLETE: it lacks {len(rounds)} certified {noun}, from round {rounds[0]} on"
+
+
 def _round_line(summary: RoundSummary, opened: SumSummary | None, results: str) -> str:
-    rejected = ", ".join(f"{node} {reason}" for node, reason in summary.rejected)
+    rejected = ", ".join(f"{node} {Reason(reason).label}" for node, reason in summary.rejected)
     phase = "idle pause" if summary.idle else summary.phase
     parts = [f"round {summary.number}: {phase}, model {to_hex(summary.model_hash)[:18]}"]
     if summary.manifest_hash is not None:

@@ -147,6 +147,7 @@ def verify_bundle(
         confirmed=trust.checkpoint is not None and 12 in passed,
         manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
         updates=_updates(case) if is_valid else (),
+        lacking_rounds=case.history.lacking_rounds if is_valid else (),
     )
 
 

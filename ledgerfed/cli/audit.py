@@ -502,7 +502,9 @@ def audit_move(
     ] = None,
     keep: Annotated[
         int | None,
-        typer.Option(help="The newest certified rounds that stay; default and least: stale_rounds + 2."),
+        typer.Option(
+            help="The newest certified rounds that stay: at least stale_rounds + 2, or 0 once finished."
+        ),
     ] = None,
     earlier: Earlier = None,
     rpc: options.ChainFound = None,

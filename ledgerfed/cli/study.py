@@ -307,14 +307,14 @@ def study_close(
 
     Example: ledgerfed study close sepsis -o sepsis.zip --erase
     """
-    from ledgerfed.node.runtime.studies.closing import ERASES, close_study, require_output_fit
+    from ledgerfed.node.runtime.studies.closing import close_study, erasure_question, require_output_fit
     from ledgerfed.node.runtime.studies.overview import node_runs, summary_named
 
     if output is not None:  # before the member is asked
         require_output_fit(output, directory)
     summary_named(directory, name)
     if erase and not yes:
-        confirm(f"{ERASES} Erase {name!r}?")
+        confirm(erasure_question(directory, name))
     closing = close_study(directory, name, reason=reason, erase=erase, output=output, rpc=rpc)
     runs = node_runs(directory)
     is_untold = not runs and closing.state not in ("root", "no part")

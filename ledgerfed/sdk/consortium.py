@@ -172,12 +172,24 @@ class ConsortiumStudy:
             invite_to_study(self._directory, self.name, members)
         return self.status
 
+    def without_evidence(self) -> tuple[str, ...]:
+        """Return the other members that are not known to have all evidence; look before you erase yours.
+
+        This site's running node asks them now. If it does not run, all are named.
+        """
+        from ledgerfed.membership.studies.book import StudyBook
+        from ledgerfed.node.runtime.studies.evidence_holders import members_without_evidence
+
+        with file_errors():
+            return members_without_evidence(StudyBook(self._directory).named(self.name).folder)
+
     def close(
         self, reason: str = "", *, erase: bool = False, output: Place | None = None, rpc: str | None = None
     ) -> Closing:
         """Vote to close the study. Once it is closed here, write its final bundle, and copy it to `output`.
 
-        With `erase`, the site then keeps only the signed documents. ConflictError: the study still runs.
+        With `erase`, the site then keeps only the signed documents. First a warning is logged that names the
+        members `without_evidence`; the result has them too. ConflictError: the study still runs.
         """
         from ledgerfed.node.runtime.studies.closing import close_study
 

@@ -24,7 +24,8 @@ def move_rounds(
 ) -> Move:
     """Move a network's old rounds into the new bundle `output`: write it, verify it, and delete their shards.
 
-    The node may run meanwhile. The newest `keep` certified rounds stay, at least `stale_rounds` + 2.
+    The node may run meanwhile. The newest `keep` certified rounds stay, at least `stale_rounds` + 2; of a
+    finished or closed training none need to, and then only its first, best and last models stay.
     `earlier` says where earlier bundles are now; without an `output`, the node only records that.
     Raises:
         ConfigurationError: `output` exists, or lies in the node's directory.

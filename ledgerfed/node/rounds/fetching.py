@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from io import BytesIO
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import RoundInput, needed_shards, scheme_of
 from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.rounds.archive import Archive
+from ledgerfed.node.rounds.blob_server import BlobSource, answer_blob, answer_blobs
 from ledgerfed.node.rounds.chain_view import ChainView
-from ledgerfed.node.rounds.messages import ANYBODY, BATCH_BYTES, BLOB, BLOBS, SHORT_BYTES
+from ledgerfed.node.rounds.messages import ANYBODY, BLOB, BLOBS
 from ledgerfed.node.rounds.shards import Shards
 from ledgerfed.node.rounds.work import AtOnce, PendingError, Work
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -45,6 +45,10 @@ class Fetcher:
         self.shards = Shards(chain, transport, blobs, work or AtOnce())
         self.proposed: dict[int, tuple[bytes, bytes]] = {}
         """Each validator's newest proposal with its hash: one of them is the evidence that is certified."""
+        self.served: BlobSource = blobs
+        """What peers get: the store, to which a running node adds the rounds that it has moved."""
+        self.lacks_old_updates = False
+        """Whether a search for them is still to come, which needs a new block (`kept_shards`)."""
         self._documents: dict[bytes, bytes] = {}
         self._missed: dict[bytes, int] = {}
         self._held: set[tuple[bytes, int]] = set()
@@ -123,13 +127,7 @@ class Fetcher:
 
     def serve_blobs(self, _sender: int, question: bytes) -> bytes:
         """Return the answer to a `blobs` request (`node.rounds.messages`)."""
-        answer = bytearray()
-        for at in range(0, min(len(question), 32 * self._chain.config.capacity), 32):
-            with suppress(LedgerFedError):
-                if len(answer) + (self._blobs.size(digest := question[at : at + 32]) or 0) < BATCH_BYTES:
-                    data = self._blobs.get(digest)
-                    answer += len(data).to_bytes(4, "big") + data
-        return bytes(answer)
+        return answer_blobs(self._blobs, question, self._chain.config.capacity)
 
     def ask(self, peer: int, protocol: str, data: bytes, at_most: int) -> bytes:
         """Return a peer's answer; nothing if the request fails or the answer exceeds `at_most` bytes."""
@@ -198,9 +196,4 @@ class Fetcher:
 
     def serve_blob(self, _sender: int, question: bytes) -> bytes:
         """Return the answer to a `blob` request (`node.rounds.messages`)."""
-        digest, to_all = question[:32], question[32:] == ANYBODY
-        try:
-            is_long = to_all and (self._blobs.size(digest) or 0) > SHORT_BYTES
-            return digest if is_long else self._blobs.get(digest)
-        except LedgerFedError:
-            return b""
+        return answer_blob(self.served, question)

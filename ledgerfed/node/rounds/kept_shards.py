@@ -7,17 +7,19 @@ Rules:
   once `stale_rounds` + 2 newer ones are certified: no update can be trained from it any more, even if the
   newest certificate falls (`node.rounds.stray_shards`). With a longer `patience`, that takes its place;
 - the updates of a round before the newest `stale_rounds` + 2 are not waited for if no peer has them, since
-  all may have moved them. The node goes on, says so, and asks again after ever longer pauses, and
-  after a restart.
+  all may have moved them. Nor are any of a finished training, after LONGEST_PAUSE. The node goes on, says so,
+  and asks again after pauses that grow up to LONGEST_PAUSE, and after a restart.
 """
 
 from __future__ import annotations
 
+import time
 from collections import deque
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.consensus import scheme_of
+from ledgerfed.consensus.finish import finish_of
 from ledgerfed.node.rounds.chain_view import ChainView
 from ledgerfed.node.rounds.fetching import Fetcher
 from ledgerfed.node.rounds.stray_shards import (
@@ -33,8 +35,8 @@ from ledgerfed.protocol.replay.rounds import CertifiedRound
 if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
 
-FIRST_PAUSE, LONGEST_PAUSE = 8, 4096
-"""Blocks between two searches for the updates that no peer had."""
+FIRST_PAUSE, LONGEST_PAUSE = 8, 120
+"""Seconds between two searches for the updates that no peer had."""
 _LACKING: Final = (
     "no peer has the updates of some old rounds, such as {}; training goes on, and an audit needs a member's "
     "bundle of them: `ledgerfed audit export --earlier BUNDLE`"
@@ -54,7 +56,10 @@ class KeptShards:
         blobs: BlobStore,
         moved: Callable[[], bytes] = lambda: EMPTY,
         tell: Callable[[str], None] = lambda _: None,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
+        self._clock = clock
+        self._finished_at: float | None = None
         self._chain = chain
         self._fetcher = fetcher
         self._moved = moved
@@ -65,7 +70,7 @@ class KeptShards:
         self._has_told = False
         self._search: deque[CertifiedRound] | None = None
         self._lacking: list[CertifiedRound] = []
-        self._search_in = 0
+        self._search_at = 0.0
         self._pause = FIRST_PAUSE
 
     def has_round(self, done: CertifiedRound) -> bool:
@@ -101,11 +106,12 @@ class KeptShards:
             self._tidied_in = opened_at
         if self._search is None:
             self._search, self._lacking = deque(self._chain.view.certified), []
-        elif self._lacking and not self._search and self._chain.head >= self._search_in:
+        elif self._lacking and not self._search and self._clock() >= self._search_at:
             self._search, self._lacking = deque(self._lacking), []
             self._pause = min(2 * self._pause, LONGEST_PAUSE)
         for _ in range(ROUNDS_AT_ONCE):
             if not self._search:
+                self._fetcher.lacks_old_updates = bool(self._lacking)
                 return
             if self._search[0] in self._chain.view.certified and not self._has_updates(self._search[0]):
                 return
@@ -116,7 +122,7 @@ class KeptShards:
         shards, certified, moved = self._fetcher.shards, self._chain.view.certified, self._moved()
         if any(one.manifest == moved and done.round <= one.round for one in certified):
             return True
-        is_old = done not in certified[-kept_rounds(self._chain.config) :]
+        is_old = done not in certified[-kept_rounds(self._chain.config) :] or self._is_long_finished()
         missing = set()
         for opening, digests in held_updates(self._fetcher, done):
             what = f"the update of node {opening.index} in round {done.round}"
@@ -131,9 +137,21 @@ class KeptShards:
             self._give_up(done)
         return True
 
+    def _is_long_finished(self) -> bool:
+        """Return whether this node has known for LONGEST_PAUSE that the training is finished."""
+        view = self._chain.view
+        numbers = [done.round for done in view.certified]
+        if finish_of(self._chain.config, numbers, self._fetcher.archive.last(view)) is None:
+            self._finished_at = None
+            return False
+        if self._finished_at is None:
+            self._finished_at = self._clock()
+        return self._clock() - self._finished_at >= LONGEST_PAUSE
+
     def _give_up(self, done: CertifiedRound) -> None:
         self._lacking.append(done)
-        self._search_in = self._chain.head + self._pause
+        self._search_at = self._clock() + self._pause
+        self._fetcher.lacks_old_updates = True
         if not self._has_told:
             self._has_told = True
             self._tell(_LACKING.format(done.round))

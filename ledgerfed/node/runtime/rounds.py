@@ -30,6 +30,7 @@ from ledgerfed.node.runtime.own_task import OtherTask, OwnTask
 from ledgerfed.node.runtime.progress import tell_privacy
 from ledgerfed.node.runtime.running import Duty, DutyStep, Running
 from ledgerfed.node.runtime.storage.member_record import signed_statement
+from ledgerfed.node.runtime.storage.served_blobs import ServedBlobs
 from ledgerfed.node.runtime.task import Recorder, Seat
 from ledgerfed.protocol.hashing import EMPTY, to_hex
 from ledgerfed.protocol.replay.words import namer
@@ -137,6 +138,7 @@ class Rounds:
             named=roster.named,
             statement=partial(signed_statement, home),
         )
+        agent.node.fetcher.served = ServedBlobs(home, store.blobs)
         running = Running(
             home=home,
             setup=given.setup,
@@ -164,7 +166,8 @@ class Rounds:
                 step()
             if recorder is not None:
                 recorder.look(agent)
-            has_more = schedule.has_unsent_data or roster.is_voting or bool(missing_rounds(agent))
+            lacks_evidence = bool(missing_rounds(agent)) or agent.node.fetcher.lacks_old_updates
+            has_more = schedule.has_unsent_data or roster.is_voting or lacks_evidence
             requests.look(agent, has_more=has_more)
             if transport.trouble is not None:
                 running.control.stop.set()

@@ -259,3 +259,14 @@ def test_the_study_on_the_consortiums_contract_gets_a_bundle_and_a_clear_answer(
     done = close_study(north.home, walk.config.name)
     assert (done.state, done.bundle, done.final.passed) == ("root", north.home / FINAL, True)
     assert "no vote closes it" in done.said
+
+
+def test_without_a_running_node_all_members_are_named_before_anything_is_erased(north, monkeypatch, caplog):
+    def erase_study(record):
+        assert "south, east, west (your node does not run, so nobody was asked)" in caplog.text
+        return erasing.erase_study(record)
+
+    leave(north)
+    monkeypatch.setattr(closing, "erase_study", erase_study)
+    assert north.close(erase=True).document()["without_evidence"] == ["south", "east", "west"]
+    assert north.close(erase=True).without_evidence == ()

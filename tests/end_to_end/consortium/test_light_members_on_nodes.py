@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import shutil
 import signal
 import sys
 from contextlib import contextmanager
@@ -15,6 +16,7 @@ from support.harness.processes import finished
 from support.histories.second_verifier import refusal
 from support.statistics import generated_studies as studies
 
+from ledgerfed.node.rounds.round_marks import RECORDED
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import require_founded
 
@@ -131,3 +133,22 @@ def test_a_light_member_takes_part_in_a_transformer(sites):
     sites.run("riders", "--target riders --client transformer --rounds 2", table)
     studies.reaches(sites, "riders", "finished", sites.names, certified=2, seconds=900)
     assert "riders" in sites.done(LIGHT, "forecast", "--study", "riders")
+
+
+def test_a_light_member_that_is_away_when_the_others_close_gets_a_whole_final_bundle(sites):
+    Path("plan.toml").write_text(studies.PLAN)
+    sites.run("line", "--task statistics --option plan=plan.toml", table_of(sites, "line", "statistics"))
+    rounds = studies.reaches(sites, "line", "finished", sites.names, certified=1)[LIGHT].certified
+    sites.nodes[LIGHT].end(signal.SIGKILL)
+    folder = sites.home(LIGHT) / "studies" / "line"
+    marks = [path.read_bytes() for path in (folder / "blobs").glob("*/*/*")]
+    assert not [mark for mark in marks if mark.startswith(RECORDED)]  # only a crowd puts its evidence off
+    for name in ("blobs", "statistics"):
+        shutil.rmtree(folder / name)
+    for name in NAMES:
+        sites.typed(name, "study close line")
+    sites.start(LIGHT, "up")
+    final = sites.hear(LIGHT, "final bundle", "line")
+    assert (final["rounds"], final["lacking"]) == (rounds, None)
+    assert refusal(Path(final["bundle"])) is None
+    assert "line" in sites.typed(LIGHT, "results --study line")

@@ -155,7 +155,7 @@ def test_a_finished_study_is_left_alone_when_a_member_is_removed(nodes):
     assert found <= {("members-unheard", ("west",))}  # the test before has killed its node
 
 
-def test_a_finished_study_wakes_for_a_member_that_lacks_its_documents(nodes):
+def test_a_finished_study_at_rest_serves_a_member_that_lacks_its_documents(nodes):
     nodes.nodes["east"].end()
     folder = nodes.home("east") / "studies" / "declined"
     model = folder / "statistics" / "model.bin"
@@ -174,7 +174,7 @@ def test_a_finished_study_wakes_for_a_member_that_lacks_its_documents(nodes):
         nodes.nodes["east"].last_words,
         seconds=studies.SECONDS,
     )
-    assert any(map(Path.exists, journals))
+    assert not any(map(Path.exists, journals))
 
 
 def test_a_partner_says_once_that_the_founder_is_away_and_blames_nobody_else(nodes):

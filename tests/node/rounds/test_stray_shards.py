@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from node.rounds.test_network_task import Sites
+from node.rounds.test_network_task import THREE_OF_FOUR, Sites
 from support.network.networks import TinyClient
 
 from ledgerfed.node.rounds.kept_shards import FIRST_PAUSE, KeptShards
@@ -107,7 +107,7 @@ def test_moved_rounds_are_not_pulled_again_and_a_latecomer_goes_on_without_them(
             world.store(index).blobs.delete(digest)
     node = world.agents[3].node
     node.follow()
-    late = keeper(sites, 3, tell=told.append)
+    late = keeper(sites, 3, tell=told.append, clock=lambda: node.chain.head)
     assert [late.has_round(done) for done in (first, *newer)] == [True, True, False]
     (line,) = told
     assert "no peer has the updates of some old rounds, such as 1;" in line
@@ -133,3 +133,34 @@ def test_the_list_of_loose_blobs_outlives_a_restart_and_a_torn_line(tmp_path) ->
     assert LooseBlobs(tmp_path).rounds() == {one: 7, two: 5, three: 7}
     loose.forget([one])
     assert LooseBlobs(tmp_path).rounds() == {two: 5, three: 7}
+
+
+@pytest.mark.slow
+def test_a_finished_trainings_updates_are_awaited_and_searched_within_two_minutes(new_world) -> None:
+    sites = Sites(new_world, training=replace(THREE_OF_FOUR, rounds=1, patience=9))
+    world, now = sites.world, [0]
+    sites.run(9, asleep={3}, until=lambda: len(world.view().certified) == 1)
+    world.agents[0].node.follow()
+    digest = updates_of(sites, 0)[0][0]
+    shard = world.store(0).blobs.get(digest)
+    for index in range(3):
+        world.store(index).blobs.delete(digest)
+    node = world.agents[3].node
+    node.follow()
+    late, (last,) = keeper(sites, 3, clock=lambda: now[0]), world.view().certified
+
+    def pass_two_minutes():
+        now[0] += 120
+        node.chain.head += 1
+        late.look_back()
+
+    assert not late.has_round(last)
+    pass_two_minutes()
+    assert late.has_round(last)
+    for _ in range(20):
+        pass_two_minutes()
+    assert node.fetcher.lacks_old_updates
+    world.store(1).blobs.put(shard)
+    pass_two_minutes()
+    assert world.store(3).blobs.has(digest)
+    assert not node.fetcher.lacks_old_updates

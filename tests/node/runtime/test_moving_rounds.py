@@ -14,7 +14,9 @@ from support.network.networks import tiny_clients
 
 import ledgerfed as lf
 from ledgerfed.audit.bundle import open_archive
+from ledgerfed.consensus.finish import Finish
 from ledgerfed.node.runtime.storage import audit_export, moving_rounds
+from ledgerfed.node.runtime.storage.served_blobs import ServedBlobs
 from ledgerfed.node.runtime.storage.workspace import chain_of
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store import BlobStore
@@ -199,3 +201,24 @@ def test_wrong_arguments_get_one_line_and_change_nothing(site) -> None:
     assert "no round is moved" in site.call(f"audit move -o old.zip --keep {ROUNDS}").out
     assert (site.stored(), Path("mine.zip").read_text()) == (site.shards, "mine")
     assert not Path("old.zip").exists()
+
+
+@on_chain
+def test_of_a_finished_training_only_the_first_best_and_last_models_stay(site, monkeypatch) -> None:
+    finish = Finish(certified=ROUNDS, round=ROUNDS, patience=3, best_round=1)
+    monkeypatch.setattr(moving_rounds, "finish_of", lambda *_: finish)
+    with pytest.raises(lf.InvalidValueError, match="keep 0 or more, not -1"):
+        site.move("all.zip", keep=-1)
+    history = open_archive(site.whole).history()
+    models = [done.documents.model for done in moving_rounds._rounds_of(history)]
+    moved = site.move("all.zip")
+    assert (moved.moved_through, moved.kept) == (ROUNDS, 0)
+    assert len(site.stored()) == len(site.shards) - ROUNDS * A_ROUND
+    has = BlobStore(Path("w/blobs")).has
+    assert [all(map(has, model.shards)) for model in models] == [True, False, False, False, True]
+    site.assert_whole()
+
+    served = ServedBlobs(Path("w"))
+    assert all(keccak(served.get(digest)) == digest for digest in site.shards)
+    Path("all.zip").rename("cold.zip")
+    assert {*filter(served.size, site.shards)} == site.stored()

@@ -212,12 +212,13 @@ def _stored(
     """Return the history and the first round that it lacks, after waiting once for a running node."""
     unread = FederationState(ledger.federation, contract=ledger.contract)
     told, lacking, has_waited = _read_chain(ledger, deployed_in, unread), None, False
+    certified = standing_certificates(told[1])
     while True:
         try:
-            return _history(ledger, told, store.blobs.get, sources.get, sources.has), lacking
+            history = _history(ledger, told, store.blobs.get, sources.get, sources.has)
         except _LackingError as error:
             if not has_waited:
-                later = [one for one in standing_certificates(told[1]) if one.round >= error.certified.round]
+                later = [event for event in certified if event.round >= error.certified.round]
                 await_documents(store, later)
                 has_waited = True
             elif may_end_early:
@@ -225,6 +226,9 @@ def _stored(
                 told = _until(ledger, unread, told[1], error.certified.at.block_number - 1)
             else:
                 raise
+        else:
+            left_out = (event.round for event in certified if event.at.block_number > history.head.number)
+            return replace(history, lacking_rounds=tuple(left_out)), lacking
 
 
 def _until(ledger: LedgerGateway, unread: FederationState, events: Sequence[LedgerEvent], last: int) -> _Told:

@@ -5,9 +5,11 @@ Rules:
   is interrupted, every shard is in the store or in a recorded bundle; any later move ends the deletion;
 - a bundle has all documents up to now, and the shards that no earlier one has. It verifies together with
   those, and no shard is written twice;
-- a shard is deleted only after it has been read back from a bundle;
+- an update's shard is deleted only after it has been read back from a bundle;
 - the node may run meanwhile. So the newest rounds stay, and with them whatever these, the genesis model, a
-  kept model or a round under way name too. Documents always stay.
+  kept model or a round under way name too. Documents always stay;
+- of a training that is finished or closed, no round needs to stay. Its first, best and last models do; the
+  bundle gives every other. The node serves moved shards from the bundles while it can read them.
 """
 
 from __future__ import annotations
@@ -27,8 +29,11 @@ from ledgerfed.audit.shards import ShardFile, Shards
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.consensus.aggregation.sharded import HEAD_BYTES, may_be_shard
+from ledgerfed.consensus.finish import Finish, finish_of
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, VerificationError
 from ledgerfed.files import is_same_file, replace_file, require_spared, sync_directory
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.record import Stage
 from ledgerfed.node.rounds.stray_shards import kept_models, kept_rounds
 from ledgerfed.node.runtime.storage.audit_export import read_held
 from ledgerfed.node.runtime.storage.directory import require_founded
@@ -39,7 +44,7 @@ from ledgerfed.protocol.replay.events import Certified, EpochOpened
 from ledgerfed.store import BlobStore
 from ledgerfed.store.lock import locked
 from ledgerfed.store.moved_rounds import LOCK, KeptBundle, MovedRounds, read_moved
-from ledgerfed.store.study_folders import consortium_home
+from ledgerfed.store.study_folders import consortium_home, is_study
 
 Progress = Callable[[int, int], None]
 
@@ -60,8 +65,10 @@ class Move:
 
     def __str__(self) -> str:
         wrote = "wrote no bundle" if self.bundle is None else f"wrote and verified {self.bundle}"
+        if not self.moved_through and not self.kept:
+            return f"{wrote}: no round is moved"
         if not self.moved_through:
-            return f"{wrote}: no round is moved, and the newest {self.kept} certified rounds always stay"
+            return f"{wrote}: no round is moved, and the newest {self.kept} certified rounds stay"
         return (
             f"{wrote}, and deleted {self.shards} shards ({self.freed_bytes:,} bytes). An audit of the rounds "
             f"up to {self.moved_through} needs {' and '.join(map(str, self.bundles))}: keep a copy elsewhere"
@@ -112,11 +119,14 @@ def move_old_rounds(
         moved = read_moved(home)
         history, _ = read_held(home, rpc, earlier)
         rounds = list(_rounds_of(history))
-        keep = _kept(keep, rounds[-1].config if rounds else file.config)
+        finish = _finish(rounds, file.config)
+        is_closed = is_study(home) and StudyBook(home).record_in(home).stage is Stage.CLOSED
+        config = rounds[-1].config if rounds else file.config
+        keep = _kept(keep, least=0 if finish is not None or is_closed else kept_rounds(config))
         if earlier:
             moved = _with_places(moved, earlier, history)
             moved.write(home)
-        blobs, old = BlobStore(home / "blobs"), rounds[:-keep]
+        blobs, old = BlobStore(home / "blobs"), rounds[: max(0, len(rounds) - keep)]
         if output is None or not old or old[-1].number <= moved.round:
             output = None
         else:
@@ -130,6 +140,8 @@ def move_old_rounds(
             moved.write(home)
         unneeded = _unneeded(history, rounds, moved, blobs)
         sizes = _delete(unneeded, blobs, ShardSources(home, blobs, earlier))
+        if not keep and rounds and rounds[-1].documents.event.manifest == moved.manifest:
+            sizes += _delete_earlier_models(history, rounds, finish, blobs)
     return Move(output, tuple(one.path for one in moved.bundles), moved.round, keep, len(sizes), sum(sizes))
 
 
@@ -159,13 +171,18 @@ def _require_new(output: Path, home: Path) -> None:
         raise InvalidValueError(f"there is no folder {output.parent} for {output.name}; make it first")
 
 
-def _kept(keep: int | None, config: FederationConfig) -> int:
-    least = kept_rounds(config)
+def _kept(keep: int | None, least: int) -> int:
     if keep is not None and (not isinstance(keep, int) or keep < least):
-        raise InvalidValueError(
-            f"peers may still need the newest {least} certified rounds; keep {least} or more, not {keep!r}"
-        )
+        why = f"peers may still need the newest {least} certified rounds; " if least else ""
+        raise InvalidValueError(f"{why}keep {least} or more, not {keep!r}")
     return keep or least
+
+
+def _finish(rounds: Sequence[_Round], config: FederationConfig) -> Finish | None:
+    """Return how the training has ended under the configuration in force; None if it goes on."""
+    if not rounds:
+        return None
+    return finish_of(config, [done.number for done in rounds], rounds[-1].documents.manifest)
 
 
 def _rounds_of(history: FederationHistory) -> Iterator[_Round]:
@@ -235,6 +252,20 @@ def _unneeded(
     for one in rounds[-kept_models(rounds[-1].config) :]:
         found -= {*one.documents.model.shards}
     return {digest for digest in found if may_be_shard(blobs.head(digest, HEAD_BYTES))}
+
+
+def _delete_earlier_models(
+    history: FederationHistory, rounds: Sequence[_Round], finish: Finish | None, blobs: BlobStore
+) -> list[int]:
+    """Delete the shards that only models besides the first, best and last name; return their sizes."""
+    kept = {rounds[-1].number, None if finish is None else finish.best_round}
+    digests = {digest for done in rounds for digest in done.documents.model.shards}
+    digests -= {digest for done in rounds if done.number in kept for digest in done.documents.model.shards}
+    digests -= {*history.shards, *history.blobs}
+    sizes = {digest: size for digest in digests if (size := blobs.size(digest)) is not None}
+    for digest in sizes:
+        blobs.delete(digest)
+    return [*sizes.values()]
 
 
 def _delete(digests: set[bytes], blobs: BlobStore, sources: ShardSources) -> list[int]:

@@ -19,7 +19,8 @@ folder `studies/NAME/` that is a node's directory without key, join endpoint and
 7. Its messages are encrypted for its members, and travel on the consortium's links
    (`transport/study_transport.py`, `transport/study_cipher.py`).
 8. Nodes vote out those who leave. A complete plan rests. A quorum closes the study, and each site writes its
-   final bundle (`shrinking.py`, `resting.py`, `closing.py`, `final_bundle.py`).
+   final bundle (`shrinking.py`, `closing.py`, `closed_study.py`). The evidence is served from the store
+   until it is erased (`study_lane.py`, `evidence_server.py`).
 9. An auditor checks the charter against the configuration (`audit/charter.py`).
 
 Internal: it may change in any release.

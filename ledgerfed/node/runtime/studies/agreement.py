@@ -5,7 +5,6 @@ Rules:
   member says so or the proposer's has not for an hour (`studies.waiting`);
 - a node declines what is against its site's policy, and starts no such study of its own;
 - a node takes a study up only if its member has approved it here, and after a look at all rosters;
-- a study that is closed gets its final bundle;
 - what fails for one study is told, tried again after a pause, and holds up no other.
 """
 
@@ -30,7 +29,6 @@ from ledgerfed.node.runtime.storage.directory import JOINED, require_founded
 from ledgerfed.node.runtime.studies.declining import Declining
 from ledgerfed.node.runtime.studies.deploying import deploy_study, take_up
 from ledgerfed.node.runtime.studies.exchange import INVENTORY, StudyExchange
-from ledgerfed.node.runtime.studies.final_bundle import FinalBundles
 from ledgerfed.node.runtime.studies.restored import may_start
 from ledgerfed.node.runtime.studies.roster_watch import RosterWatch
 from ledgerfed.protocol.change import VACANT
@@ -67,7 +65,6 @@ def agreement_duty(running: Running) -> Iterator[DutyStep]:
         agreement.woken.set()
         thread.join()
         watch.join(2 * SOON)  # it only reads the chain, which may hang
-        agreement.bundles.join()
 
 
 class _Agreement:
@@ -76,7 +73,6 @@ class _Agreement:
         self._running, self._me = running, running.setup.signer.address
         self._control = replace(running.control, stop=self.over)
         self._book = StudyBook(running.home)
-        self.bundles = FinalBundles(running.setup.rpc, self._control)
         self.rosters = RosterWatch(running.home, running.ledger.rpc, self._control)
         self._exchange = StudyExchange(
             self._book,
@@ -147,7 +143,6 @@ class _Agreement:
 
     def _advance(self, record: StudyRecord) -> None:
         tell, folder = self._control.tell, record.folder
-        self.bundles.look(record)
         record = self._declining.answered(record)
         charter = record.due_charter(self._present, int(time.time()))
         if self._has_turn(record, charter) and charter is not None and self._may_start(record, charter):
@@ -193,8 +188,13 @@ class _Agreement:
         return False
 
     def _has_part(self, record: StudyRecord) -> bool:
-        """Return whether this node has a part in a study; a leaver's is to sign its own removal."""
-        return record.stage is Stage.STARTED and self._me in record.founders and not record.is_erased
+        """Return whether this node has a part in a study; a leaver's is to sign its own removal.
+
+        A member that was away from before the start until the others closed it still gets its evidence.
+        """
+        if record.stage is Stage.CLOSED and (record.is_closed_here or self._me in record.leavers):
+            return False
+        return self._me in record.founders and not record.is_erased
 
     def _report_new_data(self, record: StudyRecord) -> None:
         before, name = self._told.get(record.name), record.name

@@ -4,12 +4,14 @@ Rules:
 - a quorum's votes close a study for all. A site that has left it, or whose study is finished, paused, or
   has waited past its deadline, closes it for itself at once. Before the start, the proposer withdraws it;
 - a request is checked before anything is signed, and a copy is whole before anything is erased;
-- nothing is erased under a study that runs here;
+- nothing is erased under a study that runs here, or before a warning has named the members that are not
+  known to have its evidence;
 - every call can be repeated, also after a crash, and goes on where the last one ended.
 """
 
 from __future__ import annotations
 
+import logging
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -37,6 +39,7 @@ from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.node.runtime.studies.answering import answer_study
 from ledgerfed.node.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.node.runtime.studies.erasing import erase_study, require_no_input_in
+from ledgerfed.node.runtime.studies.evidence_holders import erasure_warning, members_without_evidence
 from ledgerfed.node.runtime.studies.final_bundle import FINAL, FinalBundle, kept_final, write_final
 from ledgerfed.node.runtime.studies.overview import summary_named
 from ledgerfed.protocol.charter import Stance
@@ -57,6 +60,7 @@ REMAINS: Final = (
 STOP_SECONDS: Final = 120.0
 """So long the command waits for the running node to let go of a study."""
 _PIECE: Final = 1 << 20
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,6 +70,7 @@ class Closing:
     `state` is "voted", "closed", "closed here", "withdrawn", "no part", or "root" for the study on the
     consortium's own contract. `final` describes the `bundle`; that is the copy, if one was asked for.
     `erased` are the names of the files and folders that are gone, None if the member did not ask for that.
+    `without_evidence` are the members that were not known to have the evidence when it was erased.
     """
 
     name: str
@@ -76,6 +81,7 @@ class Closing:
     bundle: Path | None = None
     final: FinalBundle | None = None
     erased: tuple[str, ...] | None = None
+    without_evidence: tuple[str, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
@@ -88,6 +94,7 @@ class Closing:
             "bundle": None if self.bundle is None else str(self.bundle),
             "final": None if self.final is None else self.final.document(),
             "erased": None if self.erased is None else [*self.erased],
+            "without_evidence": [*self.without_evidence],
             "remains": [] if self.erased is None else [*REMAINS],
         }
 
@@ -99,6 +106,8 @@ class Closing:
             yield f"  {self.final.check(self.bundle)}"
         if self.erased is None:
             return
+        if self.without_evidence:
+            yield f"not known to have the evidence: {', '.join(self.without_evidence)}"
         yield f"erased: {', '.join(self.erased)}" if self.erased else "nothing was left to erase"
         if self.bundle is None:
             yield "no final bundle is kept here; only a member that has kept one can give it to you"
@@ -152,7 +161,20 @@ def close_study(
         has_history = (folder / FOUNDED).exists() and not record.is_erased
         if has_history and (output is not None or not erase):
             closing = _with_bundle(closing, folder, output, rpc)
-        return replace(closing, erased=erase_study(record)) if erase else closing
+        if not erase:
+            return closing
+        if names := members_without_evidence(folder) if has_history else ():
+            _log.warning("%s", erasure_warning(folder, names))
+        return replace(closing, without_evidence=names, erased=erase_study(record))
+
+
+def erasure_question(home: Path, name: str) -> str:
+    """Return what a member is asked before a study is erased, with those who may still need its evidence."""
+    sentences = [ERASES]
+    record = StudyBook(home).read().get(name)
+    if record is not None and (names := members_without_evidence(record.folder)):
+        sentences.append(erasure_warning(record.folder, names))
+    return " ".join([*sentences, f"Erase {name!r}?"])
 
 
 def _vote(book: StudyBook, record: StudyRecord, reason: str) -> Closing:

@@ -15,19 +15,14 @@ from ledgerfed.node.runtime.progress import Reporter
 
 _OF_THE_CHAIN: Final = ("chain away", "stall")
 """The consortium's own contract tells these, once for all studies."""
-_OF_WAITING: Final = ("wait", "unconfirmed", "no update")
 
 
 @dataclass(frozen=True, slots=True)
 class StudyReporter:
-    """Passes reports on to `tell`. Lines begin with the study's name; events have it as `study`.
-
-    A study that `only_answers` waits for no round, so it does not say that it does.
-    """
+    """Passes reports on to `tell`. Lines begin with the study's name; events have it as `study`."""
 
     tell: Reporter
     study: str
-    only_answers: bool = False
 
     def __call__(self, event: str, text: str, **fields: object) -> None:
         self.tell(event, self._named(text), **fields | {"study": self.study})
@@ -43,7 +38,7 @@ class StudyReporter:
         take = self.tell.steps(heard, names)
 
         def named(step: Progress) -> None:
-            if step.step not in _OF_THE_CHAIN and not (self.only_answers and step.step in _OF_WAITING):
+            if step.step not in _OF_THE_CHAIN:
                 take(replace(step, detail=in_study(step.detail, self.study), study=self.study))
 
         return named

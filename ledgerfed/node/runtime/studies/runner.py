@@ -3,6 +3,7 @@
 Rules:
 - a study runs if it has started with this member, and the node has taken it up. A leaver's runs until the
   member is removed, without its data;
+- a study has its lane until it is erased, and a thread only while it has work;
 - a study never has two threads, also when the node connects anew;
 - the chain's host learns that some study counts blocks, also if it is not among that study's members.
 
@@ -48,7 +49,6 @@ class StudyRunner:
     def __init__(self, home: Path, chain: ChainAccess, note: StateReporter) -> None:
         self._book, self._chain, self._note = StudyBook(home), chain, note
         self._nodes: dict[str, StudyNode] = {}
-        self._called: set[str] = set()
         self._listed: tuple[object, tuple[bytes, ...]] = None, ()
         self._awake_at = -inf
         self._woken = threading.Event()
@@ -103,18 +103,12 @@ class StudyRunner:
         own = shared.consortium.setup.signer.address
         records = self._book.read()
         for name, node in tuple(self._nodes.items()):
-            if node.bell is not None and node.bell.has_asked:
-                self._called.add(name)
-            if node.thread.is_alive() or node.bell is not None:
-                node.tend(records.get(name))
-            if node.has_ended:
-                node.thread.join()
-            if not (node.thread.is_alive() or node.bell is not None or node.is_out):
+            node.tend(records.get(name))
+            if node.is_over:
                 del self._nodes[name]
         for name, record in records.items():
             if name not in self._nodes and is_due(record, own):
-                self._nodes[name] = StudyNode(record.folder, shared, is_called=name in self._called)
-                self._called.discard(name)
+                self._nodes[name] = StudyNode(record.folder, shared)
         is_counted = any(node.counts_blocks for node in self._nodes.values())
         if is_counted and time.monotonic() - self._awake_at >= AWAKE_SECONDS:
             self._awake_at = time.monotonic()
@@ -139,5 +133,5 @@ class StudyRunner:
                 if time.monotonic() - began >= (STOP_SECONDS if is_ending.is_set() else RECONNECT_SECONDS):
                     return
                 node.thread.join(STOP_SECONDS / 6)
-            node.stop()  # it may have begun to rest meanwhile
+            node.stop()  # only now can it close its lane
         self._nodes.clear()

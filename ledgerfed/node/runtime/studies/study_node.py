@@ -6,9 +6,9 @@ Rules:
 - the signed documents are read before anything is sent from the member's data, so a `leave` or a close holds
   from that moment;
 - whatever fails is told, noted, and tried again after a pause;
-- a study that is closed still fetches its documents and answers the others for a few seconds;
-- a plan that is complete here answers for a minute, and then has no thread. A member's request, or a vote of
-  this one, wakes it. One that a request has woken asks nobody, so that no two nodes keep each other awake.
+- a study that is closed keeps its agent for a few seconds, and then completes its bundle (`closed_study`);
+- a plan that is complete here keeps its agent for a minute, and then rests. A member's new vote resumes it;
+- with or without a thread, its evidence is served until it is erased (`study_lane`).
 
 Internal: it may change in any release.
 """
@@ -58,19 +58,21 @@ from ledgerfed.node.runtime.rounds import Connected, Rounds, ledger_of, require_
 from ledgerfed.node.runtime.running import DutyStep, Running
 from ledgerfed.node.runtime.storage.directory import JOINED, remembered
 from ledgerfed.node.runtime.storage.inputs import file_stamp
+from ledgerfed.node.runtime.studies.closed_study import ClosedStudy
 from ledgerfed.node.runtime.studies.lacking import has_sealed
 from ledgerfed.node.runtime.studies.reporting import StudyReporter
-from ledgerfed.node.runtime.studies.resting import Bell, bell_on
 from ledgerfed.node.runtime.studies.shrinking import Shrinking
+from ledgerfed.node.runtime.studies.study_lane import StudyLane
 from ledgerfed.node.runtime.studies.turns import Turns
 from ledgerfed.store import open_store
 from ledgerfed.store.study_folders import study_held
 from ledgerfed.transport.crowd import crowd_factor
 from ledgerfed.transport.study_keys import StudyKeys
-from ledgerfed.transport.study_transport import StudyTransport
 
-CLOSING_SECONDS, LONGEST_CLOSING = 5.0, 30.0
-"""A closed study answers the others for so long, and asks for documents that it lacks for so long at most."""
+CLOSING_SECONDS: Final = 5.0
+"""The agent of a study that is closed goes on for so long, so that a round under way can end."""
+RECORDING_SECONDS: Final = 30.0
+"""An agent that only records the results of a closed study gives up after so long without one."""
 ANSWERING_SECONDS: Final = 60.0
 LOOK_SECONDS: Final = 1.0
 """Between two looks at what holds the first sum up."""
@@ -95,93 +97,160 @@ class Shared:
 
 
 class StudyNode:
-    """The thread of the study in `folder`; it runs until `stop`, or until the study is over for this site.
+    """The study in `folder`, until `stop`; it has a `thread` while it has work.
 
-    `counts_blocks`: the study needs the chain awake. `is_out`: the chain shows this member as removed.
-    While it rests, it has a `bell`; it `is_called` if that has woken it.
+    `counts_blocks`: the study needs the chain awake. `is_over`: it has stopped, and holds nothing any more.
     """
 
-    def __init__(self, folder: Path, shared: Shared, *, is_called: bool = False) -> None:
-        self._is_called, self._may_rest, self._rest = is_called, False, ExitStack()
-        self.bell: Bell | None = None
+    def __init__(self, folder: Path, shared: Shared) -> None:
         self._folder, self._shared, self._book = folder, shared, StudyBook(folder)
         self._me = shared.consortium.setup.signer.address
-        tell = StudyReporter(shared.consortium.control.tell, folder.name, only_answers=is_called)
+        tell = StudyReporter(shared.consortium.control.tell, folder.name)
         self._control = replace(shared.consortium.control, tell=tell, stop=threading.Event())
         self._joined = file_stamp(folder / JOINED)
+        self._lane: StudyLane | None = None
+        self._rest: ExitStack | None = None
         self._waiver_seat: WaiverSeat | None = None
-        self._wake: Callable[[], None] = lambda: None
         self._departures: tuple[object, Departures] = None, Departures()
         self._seen: object = None
         self._votes: object = None
-        self._is_waiting = self.counts_blocks = self.is_out = self.has_ended = False
-        self.thread = threading.Thread(target=self._run, name=f"study {folder.name}", daemon=True)
-        self.thread.start()
+        self._is_waiting = self._has_closed = self.counts_blocks = self.is_over = False
+        self._start()
 
     def stop(self) -> None:
-        """Let the thread end soon."""
+        """Let the thread end soon; if it has ended, close the lane."""
         self._control.stop.set()
         self._wake()
-        if not self.thread.is_alive():
-            self.bell = None
-            self._rest.close()
+        if not self.thread.is_alive() and not self.is_over:
+            self.is_over = True
+            self._end_rest()
+            if self._lane is not None:
+                self._lane.close()
 
     def tend(self, record: StudyRecord | None) -> None:
-        """Let the thread know of what has changed in its folder."""
+        """Let the study know of what has changed in its folder."""
+        if self._has_ended:
+            self.thread.join()
         is_closed = record is not None and record.stage is Stage.CLOSED
-        if file_stamp(self._folder / JOINED) != self._joined or (is_closed and self._is_waiting):
+        is_erased = record is not None and record.is_erased
+        has_other_files = file_stamp(self._folder / JOINED) != self._joined
+        if self._control.stop.is_set() or is_erased or has_other_files or (is_closed and self._is_waiting):
             self.stop()
-        seen = record, self._shared.members(), file_stamp(self._folder / ballot_box.OWN)
-        if self.bell is not None and (is_closed or self.bell.has_asked or seen[2] != self._votes):
-            self.stop()
-        elif is_closed or seen != self._seen:
-            self._seen = seen
-            self._wake()
+            return
+        if self._lane is not None:
+            self._lane.answer_command()
+        votes = file_stamp(self._folder / ballot_box.OWN)
+        seen = record, self._shared.members(), votes
+        if self.thread.is_alive():
+            if is_closed or seen != self._seen:
+                self._seen = seen
+                self._wake()
+        elif (is_closed and not self._has_closed) or self._has_vote_at_rest(votes):
+            self._end_rest()
+            self._start()
+
+    def _has_vote_at_rest(self, own_votes: object) -> bool:
+        if self._rest is None or self._lane is None:
+            return False
+        return self._lane.has_new_ballot() or own_votes != self._votes
+
+    def _start(self) -> None:
+        self._may_rest = self._has_ended = False
+        self.thread = threading.Thread(target=self._run, name=f"study {self._folder.name}", daemon=True)
+        self.thread.start()
+
+    def _wake(self) -> None:
+        if self._lane is not None:
+            self._lane.transport.wake(self._lane.index)
+
+    def _end_rest(self) -> None:
+        if self._rest is not None:
+            self._rest.close()
+            self._rest = None
 
     def _run(self) -> None:
         try:
-            self._try_until_over()
+            with suppress(Stopped), pausing_by(self._control.pause):
+                self._work()
         except Exception as error:  # noqa: BLE001 - not even a failure can be told, as when output is closed
             self._shared.end(error)
         finally:
-            self.has_ended = True
+            self._has_ended = True
             self._shared.wake_runner()
 
-    def _try_until_over(self) -> None:
-        shared, control = self._shared, self._control
-        with ExitStack() as stack:
-            with suppress(Stopped), pausing_by(control.pause), shared.waiving.seat() as self._waiver_seat:
-                if not self._holds_folder(stack):
+    def _work(self) -> None:
+        """Play the rounds under the study's lock, which a study that rests keeps; complete a closed one."""
+        with ExitStack() as lock:
+            with self._starting_anew_on_failure():
+                if self._record().stage is Stage.CLOSED:  # a command with the lock may need the lane
+                    self._open_lane()
+                lock.enter_context(study_held(self._folder))
+                record = self._record()
+            if not is_due(record, self._me):
+                self._control.stop.set()
+                return
+            if record.stage is Stage.STARTED:
+                with ExitStack() as noting:
+                    self._try_until_over(noting.enter_context(self._new_note()))
+                    self._control.pause(0)
+                    if self._may_rest:
+                        self._rest = lock.pop_all()
+                        self._rest.push(noting.pop_all())
+                        self._rest.enter_context(self._open_lane().hearing_ballots(self._shared.wake_runner))
+                        return
+            with self._starting_anew_on_failure():
+                if self._record().stage is not Stage.CLOSED:
                     return
-                note = StateReporter(self._folder, shared.consortium.setup, control, consortium=shared.note)
-                stack.enter_context(note)
-                failures = Failures(control.tell, note)
-                while not self._has_taken_part(note, failures):
-                    self._is_waiting = True
-                    control.pause(failures.pause())
-                    self._is_waiting = False
-            if self._may_rest and not control.stop.is_set() and (study := self._record().federation):
-                members = self._record().founders
-                bell = stack.enter_context(
-                    bell_on(shared.keys.links, study.contract, members, shared.wake_runner)
-                )
-                self._rest, self.bell = stack.pop_all(), bell
+                lane = self._open_lane()
+            self._has_closed = True
+            ClosedStudy(
+                folder=self._folder,
+                lane=lane,
+                rpc=self._shared.consortium.setup.rpc,
+                control=self._control,
+                record_results=self._record_results,
+                lock=lock,
+            ).complete()
 
-    def _holds_folder(self, stack: ExitStack) -> bool:
-        """Take the folder's lock; return whether the study was neither closed nor erased meanwhile."""
+    @contextmanager
+    def _starting_anew_on_failure(self) -> Iterator[None]:
+        """Tell of a folder that cannot be used, and stop, so that the runner starts the study again."""
         try:
-            stack.enter_context(study_held(self._folder))
-            return is_due(self._record(), self._me)
+            yield
         except (OSError, LedgerFedError) as error:
             said = f"this study fails here, and is tried again: {error}"
             self._control.tell.once("failed", said, reason=str(error))
             self._control.pause(FIRST_RETRY)
-            return False
+            self._control.stop.set()
+            raise Stopped from error
+
+    def _open_lane(self) -> StudyLane:
+        if self._lane is None:
+            self._lane = StudyLane(self._record(), self._shared.keys, self._shared.rpc, self._control)
+        return self._lane
+
+    def _new_note(self) -> StateReporter:
+        shared = self._shared
+        return StateReporter(self._folder, shared.consortium.setup, self._control, consortium=shared.note)
+
+    def _try_until_over(self, note: StateReporter) -> None:
+        failures = Failures(self._control.tell, note)
+        with suppress(Stopped), self._shared.waiving.seat() as self._waiver_seat:
+            while not self._has_taken_part(note, failures):
+                self._is_waiting = True
+                self._control.pause(failures.pause())
+                self._is_waiting = False
+        self._waiver_seat = None
+
+    def _record_results(self) -> None:
+        """Record the results of the rounds that were certified while this site was away."""
+        with suppress(Stopped), self._new_note() as note:
+            self._has_taken_part(note, Failures(self._control.tell, note))
 
     def _has_taken_part(self, note: StateReporter, failures: Failures) -> bool:
         """Take part; return False after a failure."""
         try:
-            if self._record().stage is Stage.STARTED:
+            if self._has_closed or self._record().stage is Stage.STARTED:
                 self._take_part(note, failures)
         except ChainAwayError:  # the consortium's node tells and notes that
             self._control.pause(FIRST_RETRY)
@@ -189,7 +258,7 @@ class StudyNode:
         except NoMemberError:
             if not note.is_out:
                 self._control.tell("study left", "this member is out of the study; its results stay")
-            self.is_out = note.is_out = True
+            note.is_out = True
         except (Exception, SystemExit) as error:  # noqa: BLE001 - a study must not end the others
             failures.add(error)
             return False
@@ -214,11 +283,12 @@ class StudyNode:
                 may_fail=lambda: True,
                 excuse=lambda: _HAS_LEFT if self._me in self._record().leavers else "",
             )
+            own_duty = _recording_duty if self._has_closed else self._members_duty
             Rounds(
                 connected=connected,
                 task=stack.enter_context(own),
                 chain_duty=self._chain_duty,
-                duties=(self._members_duty, note.duty, self._shared.turns.duty),
+                duties=(own_duty, note.duty, self._shared.turns.duty),
                 on_failure=on_failure,
                 is_study=True,
                 waiver_seat=self._waiver_seat,
@@ -226,31 +296,18 @@ class StudyNode:
             ).play()
 
     def _connect(self, stack: ExitStack) -> Connected:
-        """Open the study's store, contract and lane; all end with the `stack`."""
+        """Open the study's lane and contract, and its store, which ends with the `stack`."""
         consortium, folder, record = self._shared.consortium, self._folder, self._record()
-        file = read_federation_file(folder / FOUNDED)
-        if file.federation != record.federation:
-            raise ConfigurationError(
-                f"{folder / FOUNDED} is of another contract than the study's; delete it, and the node "
-                "writes it again"
-            )
+        lane, file = self._open_lane(), read_federation_file(folder / FOUNDED)
         setup = replace(consortium.setup, path=folder / FOUNDED, file=file, site=None, task=None)
-        run = Run(rounds=None, poll=consortium.run.poll)
+        run = Run(rounds=0 if self._has_closed else None, poll=consortium.run.poll)
         ledger = ledger_of(setup, run, self._control, consortium.store.outbox, self._shared.rpc)
         if self._me not in present_members(ledger, file):
             raise NoMemberError(f"this member is out of {record.name!r}")
         store = stack.enter_context(open_store(folder))
         require_same_federation(folder, store, file)
         index, peers = Roster(folder, setup, run).seat(ledger, store)
-        transport = StudyTransport(
-            self._shared.keys,
-            federation=file.federation,
-            index=index,
-            peers=peers,
-            entitled={*record.founders} & {*file.addresses},
-        )
-        self._wake = partial(transport.wake, index)
-        transport.only_answers = self._is_called
+        lane.transport.set_members(peers)
         return Connected(
             home=folder,
             setup=setup,
@@ -258,7 +315,7 @@ class StudyNode:
             control=self._control,
             store=store,
             ledger=ledger,
-            transport=stack.enter_context(transport),
+            transport=lane.transport,
             index=index,
         )
 
@@ -304,7 +361,7 @@ class StudyNode:
             record, now = self._record(), time.monotonic()
             if record.stage is Stage.CLOSED:
                 closed_at = closed_at or now
-                if now - closed_at >= (LONGEST_CLOSING if missing_rounds(agent) else CLOSING_SECONDS):
+                if now - closed_at >= CLOSING_SECONDS:
                     raise Stopped
                 return
             roster = roster_summary(node)
@@ -316,7 +373,6 @@ class StudyNode:
                     raise Stopped
                 return
             needed_at, gone = now, self._gone()
-            self._speak(running)
             if (
                 agent.view.certified
                 or (standing := LedgerSummary.of(agent.view)) is None
@@ -338,13 +394,7 @@ class StudyNode:
         """Return whether a complete plan still lacks documents or results here, or has a vote to carry."""
         agent, self._votes = running.agent, file_stamp(self._folder / ballot_box.OWN)
         is_recorded = not isinstance(agent.task, StandIn) or self._me in self._record().leavers
-        if has_work := bool(missing_rounds(agent) or not is_recorded or BallotBox(self._folder).own()):
-            self._speak(running)
-        return has_work
-
-    def _speak(self, running: Running) -> None:
-        if isinstance(running.transport, StudyTransport):
-            running.transport.only_answers = False
+        return bool(missing_rounds(agent) or not is_recorded or BallotBox(self._folder).own())
 
     @contextmanager
     def _chain_duty(self, running: Running) -> Iterator[DutyStep]:
@@ -361,7 +411,23 @@ class StudyNode:
         yield look
 
 
+@contextmanager
+def _recording_duty(running: Running) -> Iterator[DutyStep]:
+    """Send nothing from the member's data, and stop an agent that records no further result."""
+    agent = running.agent
+    agent.node.consenting.is_withheld = lambda: True
+    missing, recorded_at = -1, time.monotonic()
+
+    def look() -> None:
+        nonlocal missing, recorded_at
+        if (count := len(missing_rounds(agent))) != missing:
+            missing, recorded_at = count, time.monotonic()
+        if time.monotonic() - recorded_at >= RECORDING_SECONDS:
+            raise Stopped
+
+    yield look
+
+
 def is_due(record: StudyRecord, member: bytes) -> bool:
-    """Return whether a study needs a thread in this member's node."""
-    is_member = record.stage is Stage.STARTED and member in record.founders
-    return is_member and not record.is_erased and (record.folder / FOUNDED).exists()
+    """Return whether this member's node has a study to run, or its evidence to serve."""
+    return member in record.founders and not record.is_erased and (record.folder / FOUNDED).exists()
