@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import lru_cache
 
 from ledgerfed.consensus import PastUpdate
@@ -24,11 +24,13 @@ class Archive:
     """Documents and models of certified rounds, all named by their hash, so that a fork cannot mix them up.
 
     `fetch` returns bytes by their hash. It raises NotFoundError when nobody has them, and so does every
-    method.
+    method. `prefetch` asks for many hashes in one request.
     """
 
-    def __init__(self, fetch: Callable[[bytes], bytes]) -> None:
-        self._fetch = fetch
+    def __init__(
+        self, fetch: Callable[[bytes], bytes], prefetch: Callable[[Iterable[bytes]], None] = lambda _: None
+    ) -> None:
+        self._fetch, self._prefetch = fetch, prefetch
         self._history: tuple[bytes, tuple[PastUpdate, ...]] | None = None
 
     def model(self, digest: bytes) -> GlobalModel:
@@ -77,6 +79,7 @@ class Archive:
         recent = view.certified[-config.gates.copy_memory :]
         rounds = [(self.config(done.config_hash), self.evidence(done.manifest)) for done in recent]
         held = {o.update_hash for then, evidence in rounds for o in held_openings(then, evidence)}
+        self._prefetch(held)
         payloads = {digest: self._fetch(digest) for digest in held}
         copies = {done.round: authors_of_copies(self.manifest(done.manifest).verdicts) for done in recent}
         return past_updates(config, rounds, payloads, view.round, copies)
