@@ -5,7 +5,8 @@ Rules:
   suspicion alone is never sent;
 - every node that holds a proof may send it: committee members first, a block apart in the order of their
   turns, so that usually one transaction is sent. Whatever the committee's size, all send after LAST_TURN;
-- during a challenge window nobody waits for a turn: on a slow line, fetching and sending need that time;
+- on a slow line, fetching and sending need most of a challenge window. So a wrong median is sent at once, and
+  any other proof in that window after one block, in which the node takes its waiver back;
 - nobody is accused twice, and a proof that the contract refuses is not sent again while the transcript
   stands: whatever becomes of a challenge, the node goes on with the round.
 """
@@ -88,11 +89,10 @@ class Challenger:
     def send_due_proof(self) -> None:
         """Send the first proof that is this node's turn to send, if there is one."""
         view = self._chain.view
-        is_urgent = view.contestable(self._chain.head + 1) is not None
         for culprit, proof in self._proofs():
             if culprit in view.convicted or (proof.fault, culprit, view.transcript) in self._refused:
                 continue
-            if is_urgent or self._is_my_turn(culprit):
+            if self._is_my_turn(culprit):
                 self._send(culprit, proof)
                 return
 
@@ -116,9 +116,12 @@ class Challenger:
 
     def _is_my_turn(self, culprit: int) -> bool:
         """Return whether the nodes before this one have had their blocks to send the proof."""
+        if culprit == MEDIANS:
+            return True
         chain = self._chain
+        last_turn = LAST_TURN if chain.view.contestable(chain.head + 1) is None else 1
         found_in = self._found.setdefault((culprit, chain.view.opened_at), chain.head)
-        turn = min(chain.rank(), LAST_TURN) if chain.is_validator else LAST_TURN
+        turn = min(chain.rank(), last_turn) if chain.is_validator else last_turn
         return chain.head >= found_in + turn
 
     def _proofs(self) -> Iterator[tuple[int, Challenge]]:

@@ -5,17 +5,17 @@ from unittest.mock import Mock
 
 import pytest
 
-from ledgerfed.node.rounds.challenger import Challenger
+from ledgerfed.node.rounds.challenger import MEDIANS, Challenger
 from ledgerfed.node.rounds.step_schedule import StepSchedule
 
 LIGHT = None
 
 
-def blocks_until_sent(rank, *, is_contestable):
+def blocks_until_sent(rank, *, is_contestable, culprit=1):
     chain, ledger = Mock(head=0, is_validator=rank is not LIGHT, rank=lambda: rank), Mock()
     chain.view = Mock(convicted=(), contestable=lambda _: Mock() if is_contestable else None)
     challenger = Challenger(chain, Mock(), Mock(), Mock(), Mock(), ledger, Mock())
-    challenger._proofs = lambda: [(1, Mock())]
+    challenger._proofs = lambda: [(culprit, Mock())]
     for chain.head in range(40):
         challenger.send_due_proof()
         if ledger.challenge.called:
@@ -24,9 +24,10 @@ def blocks_until_sent(rank, *, is_contestable):
 
 
 @pytest.mark.parametrize(("rank", "blocks"), [(0, 0), (2, 2), (12, 3), (30, 3), (LIGHT, 3)])
-def test_members_take_turns_for_three_blocks_and_none_in_a_challenge_window(rank, blocks):
+def test_members_take_turns_for_three_blocks_and_one_at_most_in_a_challenge_window(rank, blocks):
     assert blocks_until_sent(rank, is_contestable=False) == blocks
-    assert blocks_until_sent(rank, is_contestable=True) == 0
+    assert blocks_until_sent(rank, is_contestable=True) == min(blocks, 1)
+    assert blocks_until_sent(rank, is_contestable=True, culprit=MEDIANS) == 0
 
 
 @pytest.mark.integration
