@@ -62,10 +62,10 @@ class Lateness:
                 continue
             arrivals.told[member] = opened is not None
             how = (
-                f"had not opened its update after {now - arrivals.began:.0f} s"
+                f"had not arrived here after {now - arrivals.began:.0f} s"
                 if opened is None
-                else f"opened its update {opened - ended:.0f} s too late"
+                else f"arrived here {opened - ended:.0f} s too late"
             )
             waited = f"the validators waited for {ended - arrivals.began:.0f} s"
-            said = f"aborted: {self._chain.name(member)} {how}; {waited}"
+            said = f"aborted: the update of {self._chain.name(member)} {how}; {waited}"
             self._reporter.report("late", said, round_number=number)

@@ -5,7 +5,7 @@ Rules:
   delays only what is asked of it;
 - a shard is checked by size and hash, and stored at once. So a pull goes on where it stopped, after a restart
   too, and no shard is fetched twice;
-- an update's author is asked first. Once a source fails, lies, or is much slower than another peer, all peers
+- an update's author is asked first. Once a source fails, lies, or is much slower than most peers, all peers
   are asked who has the shard, and the fastest of those is the next source;
 - each node begins at another shard, so that peers soon have what it lacks, and relieve a slow source;
 - a pull that finds no source for a shard ends, and begins again in the next block;
@@ -21,6 +21,7 @@ from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from statistics import median_low
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.consensus import shard_limit
@@ -37,7 +38,7 @@ if TYPE_CHECKING:
 FIRST_WAIT, LONGEST_WAIT = 60.0, 240.0
 """Seconds for one shard; a peer that does not deliver within them gets twice as many next time.
 
-A request that is given up is still answered, so a short wait would fill a slow line with copies."""
+A node of 0.2.0 still answers a request that is given up, so a short wait would fill a slow line."""
 QUICK: Final = 0.25
 """Seconds for one shard that are no reason to look for another source."""
 SLOWER: Final = 4
@@ -233,10 +234,10 @@ class Shards:
         return min(peers, key=lambda peer: (self._took.get(peer, 0.0), peer < own, peer), default=None)
 
     def _is_slow(self, peer: int) -> bool:
-        """Return whether a peer is much slower than another; on a slow line of this node's, none is."""
+        """Return whether a peer is much slower than most; on a slow line of this node's, none is."""
         took = dict(self._took)
         seconds = took.pop(peer, 0.0)
-        return seconds > max(QUICK, SLOWER * min(took.values(), default=QUICK))
+        return seconds > max(QUICK, SLOWER * median_low(took.values() or [QUICK]))
 
     @contextmanager
     def _alone(self, digest: bytes, peer: int) -> Iterator[None]:
