@@ -15,7 +15,7 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network_basis import REFITTED, Training
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.tasks.network.clients.clients import ClientLearner
-from ledgerfed.tasks.network.clients.harm_scores import Trial, harm_score
+from ledgerfed.tasks.network.clients.harm_scores import Trial, due_trials, harm_score
 from ledgerfed.tasks.network.clients.learner import Evaluated
 from ledgerfed.tasks.network.clients.task import NetworkTask
 
@@ -90,6 +90,19 @@ def test_a_site_whose_updates_are_clipped_to_nothing_is_told_to_check_its_learni
     clients[3].rate = 200
     with pytest.warns(UserWarning, match="'3' sent updates about .* times too long .* learning rate"):
         lf.simulate_network(clients, 4)
+
+
+@pytest.mark.parametrize(("factor", "may_drift"), [(1, True), (100, False)])
+def test_a_far_too_long_update_is_no_drift(monkeypatch, factor, may_drift):
+    clients, trials = sites(4), []
+    clients[0].rate *= factor
+    monkeypatch.setattr(
+        "ledgerfed.tasks.network.clients.task.due_trials",
+        lambda *given: trials.extend(due_trials(*given)) or [],
+    )
+    run = refitted_run(clients)
+    run.play(), run.play()
+    assert {trial.may_drift for trial in trials if trial.candidate.index == 0} == {may_drift}
 
 
 def test_rules_9_still_admit_that_site():

@@ -13,7 +13,7 @@ with a refitted offset for each output rises only for the second. Rules:
 6. Honest updates raise the others' loss too, through client drift and overfitting. They change the model's
    calibration, whereas wrong labels destroy its discrimination. So harm counts in full only as far as the
    update, over its share, takes more than DRIFT of the agreement. Otherwise it counts for MISCALIBRATION.
-   An update that points back at the first model, as a stale model's does, is no drift.
+   An update that is beyond its norm limit, or points back at the first model, is no drift.
 7. A harmful member's update gets neither clipping nor that discount. Both grow as the model converges without
    it, so it would seem mended.
 8. A validator that has joined or restarted evaluates the first model in place of one update.
@@ -30,6 +30,7 @@ from typing import Final
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.round_input import Candidate, last_measures
 from ledgerfed.consensus.vector.apart import HOSTILE
+from ledgerfed.consensus.vector.doubts import doubts
 from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.consensus.vector.harm import HARMFUL
 from ledgerfed.consensus.vector.lot import by_lot
@@ -82,6 +83,7 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
     candidates = {c.index: c for c in seen.passed}
     clips = {index: clipping(given, c, usual, leeway) for index, c in candidates.items()}
     pulls = {index: sizes[index] * clips[index] * isqrt(c.square) for index, c in candidates.items()}
+    against = doubts(given, seen)
     trials = []
     for index in by_lot(given, pulls)[:SCORED]:
         record = last_measures(given, index)
@@ -90,7 +92,7 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
         if is_harmful:  # rule 7
             trials.append(Trial(candidates[index], share, clipping=1.0, may_drift=False))
         else:
-            may_drift = seen.bearings[index].cosine > HOSTILE
+            may_drift = not against[index].is_long and seen.bearings[index].cosine > HOSTILE
             trials.append(Trial(candidates[index], share, clipping=clips[index] / ONE, may_drift=may_drift))
     return trials
 
