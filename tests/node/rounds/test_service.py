@@ -6,6 +6,7 @@ import shutil
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -196,3 +197,32 @@ def test_a_federation_file_that_is_damaged_meanwhile_is_told_once(tmp_path: Path
     book.look(addresses)
     book.look(addresses[:3])
     assert told == [members, members[:3]]
+
+
+@pytest.mark.ci
+def test_a_certificate_is_not_used_while_the_node_objects_to_it(new_world: Callable, monkeypatch) -> None:
+    world = new_world()
+    world.config = replace(world.config, windows=replace(world.config.windows, challenge=10))
+    world.found()
+    world.start()
+    world.run(1)
+    used: list[Manifest] = []
+    service = _service(world, 3, [], on_certified=used.append)
+    with monkeypatch.context() as objecting:
+        objecting.setattr(world.agents[3], "is_content", lambda: False)
+        service._keep_documents()
+    assert not used
+    service._keep_documents()
+    assert [manifest.round for manifest in used] == [1]
+
+
+@pytest.mark.ci
+def test_the_updates_of_a_missed_round_come_in_one_request(new_world: Callable, monkeypatch) -> None:
+    world = new_world()
+    world.start()
+    world.run(1, asleep={3})
+    node = world.agents[3].node
+    node.follow()
+    node.archive.evidence(node.chain.view.certified[0].manifest)
+    monkeypatch.setattr(node.fetcher, "_offers", lambda *_: ())  # no single document can be had
+    assert len(node.archive.history(world.config, node.chain.view)) == 3
