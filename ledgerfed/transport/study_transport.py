@@ -79,6 +79,13 @@ class StudyTransport(NodeTransport):
         self._links.close_lane(self._lane)
         self._others_keys.close()
 
+    def renew_key(self) -> None:
+        """Draw a new sender key, which messages carry until each reader has fetched it.
+
+        A resting study of 0.2.0 has forgotten the present one, and fetches none when a request wakes it.
+        """
+        self._own_key = OwnKey()
+
     # --- who is there ---------------------------------------------------------------------------------
 
     @property

@@ -41,7 +41,7 @@ class Fetcher:
         self._chain = chain
         self._transport = transport
         self._blobs = blobs
-        self.archive = Archive(self._document)
+        self.archive = Archive(self._document, self.prefetch)
         self.shards = Shards(chain, transport, blobs, work or AtOnce())
         self.proposed: dict[int, tuple[bytes, bytes]] = {}
         """Each validator's newest proposal with its hash: one of them is the evidence that is certified."""

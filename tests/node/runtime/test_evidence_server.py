@@ -12,6 +12,7 @@ from ledgerfed.errors import WaitTimeoutError
 from ledgerfed.node.rounds.messages import BLOB, BLOBS
 from ledgerfed.node.runtime.studies.evidence_server import serve_evidence
 from ledgerfed.store import BlobStore
+from ledgerfed.transport import sender_keys
 
 pytestmark = pytest.mark.integration
 EVIDENCE = b"the secret evidence"
@@ -35,3 +36,14 @@ def test_only_present_members_get_it_encrypted_and_only_until_it_is_erased(tmp_p
         shutil.rmtree(tmp_path / "blobs")
         assert member.request(0, BLOB, digest, 1) == b""
     assert not (tmp_path / "blobs").exists()
+
+
+def test_after_a_renewal_a_member_that_fetches_no_key_reads_a_request_to_all(monkeypatch):
+    monkeypatch.setattr(sender_keys, "KEY_SECONDS", 0)
+    with ExitStack() as stack:
+        asker, woken = Consortium(stack, 2, is_recorded=False).study(0, 1)
+        assert woken.request(0, sender_keys.SENDER_KEY, b"", 1)
+        woken._others_keys.close()  # as a resting study of 0.2.0 has lost the key, and asks nobody
+        assert not [*asker.request_all(BLOB, b"x", 0)]
+        asker.renew_key()
+        assert [*asker.request_all(BLOB, b"x", 0)] == [(1, b"1 tells 0 of x")]

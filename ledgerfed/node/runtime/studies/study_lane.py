@@ -69,6 +69,7 @@ class StudyLane:
     def fetch_evidence(self, state: FederationState) -> int:
         """Fetch the evidence that is not here, and return how many certified rounds are whole."""
         self.transport.set_members(peers_of(state.members, [self._file]))
+        self.transport.renew_key()
         chain = ChainView(self.index, self._file.config, state, head=state.block)
         return fetch_evidence(self._folder, chain, self.transport, lambda: self._control.pause(0))
 
@@ -97,6 +98,7 @@ class StudyLane:
     def _find_holders(self) -> None:
         members = {peer.address for peer in self.transport.peers} - {VACANT}
         holders, deadline = {self._me}, time.monotonic() + evidence_holders.ASK_SECONDS
+        self.transport.renew_key()
         try:
             while True:
                 with suppress(NotFoundError):  # without the chain, nobody is known to have the last round

@@ -308,6 +308,7 @@ class StudyNode:
         require_same_federation(folder, store, file)
         index, peers = Roster(folder, setup, run).seat(ledger, store)
         lane.transport.set_members(peers)
+        lane.transport.renew_key()
         return Connected(
             home=folder,
             setup=setup,
