@@ -126,7 +126,7 @@ class Training:
             self._watch.stop()
 
     def _drop_if_useless(self, began: RoundStart, now: RoundStart) -> None:
-        """Begin anew if the training failed in an earlier round, or its model has become too old."""
+        """Begin anew if the training failed in an earlier round, or its model is too old or was overturned."""
         error = None if self._job is None else self._job.exception()
         view = self._chain.view
         reporter = self._node.reporter
@@ -134,7 +134,7 @@ class Training:
             reporter.report("sit out", str(error), round_number=began.round)
         elif began.base.hash() in (view.model, *self._node.archive.earlier_models(now.config, view)):
             return
-        elif self._job is not None:
+        elif self._job is not None and now.round - began.round > now.config.gates.stale_rounds:
             said = (
                 f"the training took more than the {now.config.gates.stale_rounds} rounds by which an update "
                 f"may be late{', or this member was not drawn in time' * has_draws(now.config)}; train fewer "
