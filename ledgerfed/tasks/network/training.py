@@ -126,7 +126,7 @@ class Training:
             self._watch.stop()
 
     def _drop_if_useless(self, began: RoundStart, now: RoundStart) -> None:
-        """Begin anew if the training failed in an earlier round, or its model is too old or was overturned."""
+        """Begin anew if the training failed in an earlier round, or its model is too old or overturned."""
         error = None if self._job is None else self._job.exception()
         view = self._chain.view
         reporter = self._node.reporter
