@@ -196,7 +196,7 @@ class MemberSummary(Record):
     """A member's results in the certified rounds.
 
     `address` is that of its last key. `took_part` and `refused` count rounds, and `withheld` those in which
-    it committed and sent no update, as a node does that crashes. `reputation` is the last one, in Q16.
+    its committed update did not arrive in time. `reputation` is the last one, in Q16.
     """
 
     index: int

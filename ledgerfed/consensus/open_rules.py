@@ -6,7 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ledgerfed.consensus.copies import Copied
@@ -32,4 +32,4 @@ class OpenRules:
     decision: Callable[[RoundInput, Sequence[Candidate], ScorerWeights], Decision]
     private_scores: bool
     leeway: int = 0
-    scores_from_updates: bool = False
+    scores_from_updates: bool = field(default=False, compare=False)  # released code compares rules

@@ -79,6 +79,7 @@ class _Http(HTTPProvider):
         self._session.close()
 
     def _exchange(self, request: bytes, methods: list[RPCEndpoint]) -> Any:
+        self.logger.debug("URI: %s, Method: %s", self.endpoint_uri, ", ".join(dict.fromkeys(methods)))
         may_repeat = all(name.startswith(_REPEATABLE) and name != "eth_sendTransaction" for name in methods)
         patience = self._patience
         if not may_repeat or 2 * patience > self._timeout:

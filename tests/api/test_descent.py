@@ -151,7 +151,7 @@ def test_during_a_refit_the_finished_model_answers_without_public_intervals(refi
         ("/sums", FINDING),
         ("/model", "The global model of round 5"),
         ("/rounds/5", "The fit is done"),
-        ("/members/4", "rejection by the test of directions"),
+        ("/members/4", "A rejection lowers it, also one by the test of directions"),
         ("/risks", "not known"),
     ],
 )

@@ -37,15 +37,19 @@ class Traffic:
 
     Attributes:
         update: one member's update.
+        first_model: the copies of it that all other members fetch.
         behind_one_port: what the only listening site sends in a round.
         all_listening: what a site sends in a round if all listen.
         disk: what a site stores after the planned rounds, or after 100 if there is no limit.
+        bundle: the final bundle, which closing adds to that.
     """
 
     update: int
+    first_model: int
     behind_one_port: int
     all_listening: int
     disk: int
+    bundle: int
 
 
 def estimate_traffic(config: FederationConfig, members: int) -> Traffic:
@@ -64,6 +68,8 @@ def estimate_traffic(config: FederationConfig, members: int) -> Traffic:
     rounds = training.rounds or _EXAMPLE_ROUNDS
     return Traffic(
         update=update,
+        first_model=others * config.width * _WEIGHT_BYTES,
+        bundle=rounds * drawn * update + config.width * _WEIGHT_BYTES,
         behind_one_port=min(drawn, others) * from_one_site + to_light_members,
         all_listening=from_one_site + to_light_members // seats,
         disk=rounds * drawn * update + (1 + min(rounds, kept_models(config))) * model,
@@ -83,8 +89,10 @@ def traffic_in_words(config: FederationConfig, members: int) -> tuple[str, ...]:
         until += ", and more with each round, since `--rounds` sets no limit"
     lines = [
         f"with {members} members, the busiest site sends about {_size(traffic.behind_one_port)} a round if "
-        f"only one listens, and {_size(traffic.all_listening)} if all do",
-        f"each site needs about {_size(traffic.disk)} of disk {until}",
+        f"only one listens, and {_size(traffic.all_listening)} if all do; "
+        f"the first model takes up to {_size(traffic.first_model)} more",
+        f"each site needs about {_size(traffic.disk)} of disk {until}; "
+        f"the final bundle adds {_size(traffic.bundle)}",
     ]
     if traffic.behind_one_port >= LARGE_ROUND or traffic.disk >= LARGE_DISK:
         seconds = ceil(traffic.behind_one_port / (USUAL_MBIT * _BYTES_PER_MBIT))

@@ -62,6 +62,7 @@ class Training:
         self._job: Future[VectorUpdate] | None = None
         self._failed_in = b""
         self._told_after = TOLD_AFTER
+        self._fetch_seconds = 0.0
 
     def begin_round(self) -> None:
         self._watch.begin_round()
@@ -80,6 +81,7 @@ class Training:
             if not self._node.fetcher.shards.has_all(began.base.shards, "the model"):
                 raise PendingError("the model has not arrived yet")
             self._drafts.clear()
+            self._fetch_seconds = self._watch.running_for()
             self._told_after = TOLD_AFTER
             self._job = self._node.work.start(lambda: self._train(began))
         if not self._job.done():
@@ -111,7 +113,7 @@ class Training:
 
     def tell_progress(self) -> None:
         """Say that a long training goes on."""
-        seconds = self._watch.running_for()
+        seconds = self._watch.running_for() - self._fetch_seconds
         if self._job is not None and seconds >= self._told_after:
             self._told_after = 2 * seconds
             self._node.reporter.report("note", f"the client has been training for {seconds:.0f} s")

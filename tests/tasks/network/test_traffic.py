@@ -51,8 +51,8 @@ def test_members_outside_the_committee_also_fetch_the_model():
 def test_a_small_study_is_told_its_bytes_without_remedies():
     assert traffic_in_words(config_of(4, rounds=20), 4) == (
         "with 4 members, the busiest site sends about 904 kB a round if only one listens, "
-        "and 302 kB if all do",
-        "each site needs about 11 MB of disk after round 20",
+        "and 302 kB if all do; the first model takes up to 900 kB more",
+        "each site needs about 11 MB of disk after round 20; the final bundle adds 8.3 MB",
     )
 
 
