@@ -14,6 +14,7 @@ from ledgerfed.errors import ConfigurationError, NewerVersionError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.hashing import EMPTY, from_hex, require_range, to_hex
 from ledgerfed.protocol.versions import Format
+from ledgerfed.store.study_folders import is_study, study_name
 
 FILE, LOCK = "moved-rounds.json", "moved-rounds.lock"
 _FORMAT: Final = Format("moved rounds", 1)
@@ -46,6 +47,12 @@ class MovedRounds:
         write_whole(home / FILE, json.dumps(document, indent=1).encode(), private=True)
 
 
+def earlier_command(home: Path) -> str:
+    """Return the command, in backticks, that tells a directory where a bundle is."""
+    option = f" --study {study_name(home)}" if is_study(home) else ""
+    return f"`ledgerfed audit move --earlier BUNDLE{option}`"
+
+
 def read_moved(home: Path) -> MovedRounds:
     """Return a directory's record; an empty one if nothing was moved. ConfigurationError: it is damaged."""
     path = home / FILE
@@ -67,5 +74,5 @@ def read_moved(home: Path) -> MovedRounds:
     except (OSError, ValueError, TypeError, KeyError, RecursionError) as error:
         raise ConfigurationError(
             f"{path} cannot be read ({error!s:.100}); take it from a backup, or move it away and name its "
-            "bundles with `ledgerfed audit move --earlier BUNDLE`"
+            f"bundles with {earlier_command(home)}"
         ) from error

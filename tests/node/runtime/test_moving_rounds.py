@@ -15,8 +15,11 @@ from support.network.networks import tiny_clients
 import ledgerfed as lf
 from ledgerfed.audit.bundle import open_archive
 from ledgerfed.consensus.finish import Finish
+from ledgerfed.node.rounds.blob_server import answer_blob
+from ledgerfed.node.rounds.round_marks import DOCUMENTED, UNRECORDED
 from ledgerfed.node.runtime.storage import audit_export, moving_rounds
 from ledgerfed.node.runtime.storage.served_blobs import ServedBlobs
+from ledgerfed.node.runtime.storage.shard_sources import ShardSources
 from ledgerfed.node.runtime.storage.workspace import chain_of
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store import BlobStore
@@ -82,6 +85,20 @@ def test_the_record_is_read_back_and_a_damaged_one_gets_one_line(tmp_path) -> No
     (tmp_path / FILE).write_text(json.dumps(document | {"format": "ledgerfed-moved-rounds-2"}))
     with pytest.raises(lf.ConfigurationError, match="upgrade ledgerfed"):
         read_moved(tmp_path)
+
+
+@pytest.mark.parametrize("kind", [DOCUMENTED, UNRECORDED])
+def test_a_study_whose_bundle_is_away_serves_no_mark_and_names_itself_in_the_remedy(tmp_path, kind) -> None:
+    home, mark = tmp_path / "studies" / "net", kind + keccak(b"7")
+    home.mkdir(parents=True)
+    (home / "proposal.json").touch()
+    blobs, served = BlobStore(home / "blobs"), ServedBlobs(home)
+    assert answer_blob(served, blobs.put(mark)) == mark
+    MovedRounds(7, keccak(b"7"), (KeptBundle(tmp_path / "away.zip", keccak(b"1")),)).write(home)
+    assert answer_blob(served, keccak(mark)) == b""
+    assert answer_blob(served, blobs.put(b"a document")) == b"a document"
+    with pytest.raises(lf.NotFoundError, match="--earlier BUNDLE --study net`"):
+        ShardSources(home, blobs).get(keccak(b"a shard"))
 
 
 @on_chain
@@ -220,5 +237,8 @@ def test_of_a_finished_training_only_the_first_best_and_last_models_stay(site, m
 
     served = ServedBlobs(Path("w"))
     assert all(keccak(served.get(digest)) == digest for digest in site.shards)
+    mark = BlobStore(Path("w/blobs")).put(DOCUMENTED + keccak(b"5"))
+    assert answer_blob(served, mark)
     Path("all.zip").rename("cold.zip")
+    assert not answer_blob(served, mark)
     assert {*filter(served.size, site.shards)} == site.stored()

@@ -11,7 +11,7 @@ from ledgerfed.audit.shards import ShardFile
 from ledgerfed.errors import NotFoundError, StoreError, VerificationError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store import BlobStore
-from ledgerfed.store.moved_rounds import MovedRounds, read_moved
+from ledgerfed.store.moved_rounds import MovedRounds, earlier_command, read_moved
 
 
 class ShardSources:
@@ -73,9 +73,9 @@ class ShardSources:
             return NotFoundError(
                 f"old rounds were moved into {' and '.join(map(str, self._away))}, which cannot be read now; "
                 "put that back, or name its place or another member's bundle with "
-                "`ledgerfed audit move --earlier BUNDLE`"
+                f"{earlier_command(self._home)}"
             )
         return NotFoundError(
             f"the shard {to_hex(digest)} is neither in this store nor in its bundles; let the node fetch it, "
-            "or name another member's bundle with `ledgerfed audit move --earlier BUNDLE`"
+            f"or name another member's bundle with {earlier_command(self._home)}"
         )
