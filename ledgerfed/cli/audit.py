@@ -228,13 +228,14 @@ def _write_weights(report: AuditReport, output: Path, of_round: int | None) -> i
 
 
 def _progress(words: str = "verified {} of {} rounds") -> Progress:
-    """Return what says on stderr, now and then, how far a long replay or export has come."""
-    told = time.monotonic()
+    """Return what says on stderr, now and then, how far a long replay or export has come, and its end."""
+    told, is_midway = time.monotonic(), False
 
     def tell(done: int, total: int) -> None:
-        nonlocal told
-        if done < total and time.monotonic() >= told + _QUIET_SECONDS:
-            told = time.monotonic()
+        nonlocal told, is_midway
+        is_due = time.monotonic() >= told + _QUIET_SECONDS if done < total else is_midway
+        if is_due:
+            told, is_midway = time.monotonic(), done < total
             say(words.format(done, total))
 
     return tell

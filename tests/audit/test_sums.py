@@ -318,7 +318,7 @@ def test_the_command_tells_its_progress_beside_the_json(bundle, monkeypatch):
     monkeypatch.setattr(commands, "_QUIET_SECONDS", 0)
     done = called("audit", "verify", str(bundle), "--json")
     assert (done.code, len(done.document["privacy"]["sums"])) == (0, 4)
-    assert done.err.splitlines() == [f"verified {count} of 4 rounds" for count in (1, 2, 3)]
+    assert done.err.splitlines() == [f"verified {count} of 4 rounds" for count in (1, 2, 3, 4)]
 
 
 @pytest.mark.slow
