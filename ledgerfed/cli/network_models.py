@@ -22,6 +22,7 @@ def is_network(directory: Path) -> bool:
 
 def show_network(directory: Path, export: Path | None, number: int | None, *, as_json: bool) -> None:
     """Print the certified models of a node's network; with `export`, write that of the round `number`."""
+    from ledgerfed.node.runtime.storage.backlog import read_backlog
     from ledgerfed.tasks.network.member import open_network
     from ledgerfed.tasks.network.settings import model_in_words
 
@@ -32,7 +33,9 @@ def show_network(directory: Path, export: Path | None, number: int | None, *, as
     if export is None:
         rows = member.rows()
         document |= {"tensors": [tensor.document() for tensor in member.basis.tensors], "rounds": rows}
-        emit(document, as_json=as_json, lines=[what, *_rounds(rows), *of_own])
+        backlog = None if rows else read_backlog(directory)
+        listed = _rounds(rows) if backlog is None else [backlog.fact]
+        emit(document, as_json=as_json, lines=[what, *listed, *of_own])
         return
     number = member.last_round() if number is None else number
     member.save(export, number)

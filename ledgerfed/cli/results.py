@@ -114,7 +114,7 @@ def _require_results(config: FederationConfig, source: Path, *, release: bool) -
 
 
 def _of_directory(home: Path, *, release: bool) -> Results:
-    from ledgerfed.node.runtime.results import results_in, study_in
+    from ledgerfed.node.runtime.results import results_in, study_in, with_backlog
     from ledgerfed.node.runtime.storage.directory import require_founded
     from ledgerfed.protocol.replay.words import namer
     from ledgerfed.store.names import read_names
@@ -123,7 +123,8 @@ def _of_directory(home: Path, *, release: bool) -> Results:
     _require_results(config, home, release=release)
     if not release:
         return results_in(home)
-    return replace(study_in(home, config), is_released=True).results(namer(read_names(home)))
+    released = replace(study_in(home, config), is_released=True)
+    return with_backlog(home, released.results(namer(read_names(home))))
 
 
 def _of_bundle(bundle: Path, genesis: str | None, names: str | None, *, release: bool) -> tuple[Results, str]:

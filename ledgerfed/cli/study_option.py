@@ -18,7 +18,7 @@ import typer
 
 from ledgerfed.cli.help_layout import name_of
 from ledgerfed.cli.options import DEFAULT_NODE
-from ledgerfed.cli.output import about_study
+from ledgerfed.cli.output import about_study, say
 from ledgerfed.display.remedies import OF_MEMBERS, OF_RESULTS, OF_RULES, in_study
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.options import with_parameters
@@ -79,6 +79,8 @@ def _with_study(name: str, command: Command) -> Command:
         folder = Path(os.path.abspath(directory)).name if is_study(directory) else None
         try:
             with about_study(folder):
+                if name in OF_RESULTS and not _has_other_source(given):
+                    _warn_of_backlog(directory)
                 return command(**given)
         except LedgerFedError as error:
             if folder is not None:
@@ -92,8 +94,21 @@ def _with_study(name: str, command: Command) -> Command:
     return with_parameters(run, [*signature(command, eval_str=True).parameters.values(), added])
 
 
+def _has_other_source(given: Mapping[str, Any]) -> bool:
+    return bool(given.get("bundle") or given.get("files"))
+
+
+def _warn_of_backlog(directory: Path) -> None:
+    if not directory.is_dir():
+        return
+    from ledgerfed.node.runtime.storage.backlog import read_backlog
+
+    if (backlog := read_backlog(directory)) is not None:
+        say(f"warning: {backlog.warning}", "yellow")
+
+
 def _directory_for(name: str, directory: Path, study: str | None, given: Mapping[str, Any]) -> Path:
-    has_other_source = bool(given.get("bundle") or given.get("files"))
+    has_other_source = _has_other_source(given)
     if study is not None and has_other_source:
         raise ConfigurationError("--study names a study of your node; leave it out, or the other source")
     if study is None and (name in OF_MEMBERS or has_other_source or not directory.is_dir()):

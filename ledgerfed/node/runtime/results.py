@@ -5,12 +5,15 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import warnings
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.node.runtime.storage.backlog import read_backlog
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE, remembered
 from ledgerfed.node.runtime.storage.showcase import is_simulated
@@ -29,7 +32,7 @@ if TYPE_CHECKING:
 def open_member(directory: str | Path) -> Any:
     """Open a node's directory, whether the node runs or not; the result is its task's.
 
-    docs/reference/python.md has what each task gives.
+    docs/reference/python.md has what each task gives. Warns if the site lacks certified rounds.
     Raises:
         NotFoundError: no node has run there.
         ConfigurationError: the directory's record is damaged.
@@ -38,6 +41,8 @@ def open_member(directory: str | Path) -> Any:
     require_known(home)
     if not (home / FOUNDED).is_file():
         remembered(home)  # it says what the directory lacks
+    if (backlog := read_backlog(home)) is not None:
+        warnings.warn(backlog.warning, stacklevel=3)
     return task_for(read_federation_file(home / FOUNDED).config).open(home)
 
 
@@ -52,7 +57,13 @@ def results_in(home: Path) -> Results:
         certified = model_results(config, task_for(config).kept_manifests(home), name)
     else:
         certified = _audited(home)
-    return with_local_results(home, config, certified)
+    return with_local_results(home, config, with_backlog(home, certified))
+
+
+def with_backlog(home: Path, certified: Results) -> Results:
+    """Return the results; at a site that is behind, their first note says so instead of an old state."""
+    backlog = read_backlog(home)
+    return certified if backlog is None else replace(certified, notes=(backlog.fact, *certified.notes[1:]))
 
 
 def with_local_results(home: Path, config: FederationConfig, certified: Results) -> Results:

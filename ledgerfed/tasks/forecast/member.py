@@ -21,6 +21,7 @@ from ledgerfed.limits import checked_horizon
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.backlog import why_no_model
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.member_record import Files, MemberData, refusals, remembered
 from ledgerfed.node.runtime.task import task_for
@@ -204,9 +205,7 @@ class Member(WithoutWithdrawals):
     def global_model(self) -> GlobalModel:
         """Return the last certified model; NotFoundError: there is none yet."""
         if self.data.model is None:
-            raise NotFoundError(
-                "no round has been certified yet; the first forecasts come with the first model"
-            )
+            raise NotFoundError(why_no_model(self.directory, "forecasts"))
         digest = from_hex("model", self.data.model, 32)
         return adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.files import require_spared
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.node.runtime.storage.backlog import why_no_model
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.inputs import node_inputs
 from ledgerfed.protocol.hashing import from_hex, to_hex
@@ -94,9 +95,7 @@ class NetworkMember(WithoutWithdrawals):
     def last_round(self) -> int:
         """Return the last certified round."""
         if not (rounds := certified_in(self.directory)):
-            raise NotFoundError(
-                "no round has been certified yet; the first weights come with the first model"
-            )
+            raise NotFoundError(why_no_model(self.directory, "weights"))
         return max(rounds)
 
     def model(self, number: int | None = None) -> GlobalModel:

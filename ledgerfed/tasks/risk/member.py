@@ -14,6 +14,7 @@ from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.node.runtime.progress import Reporter
+from ledgerfed.node.runtime.storage.backlog import why_no_model
 from ledgerfed.node.runtime.storage.encoding_work import work_in
 from ledgerfed.node.runtime.storage.member_record import FILE, MemberData, refusals, remembered
 from ledgerfed.protocol.configuration import FederationConfig
@@ -190,7 +191,7 @@ class RiskMember(Withdrawing):
                 f"there is no model yet: round {last.round} opened the totals for standardisation; the "
                 "first risks come with the next sum"
             )
-        raise NotFoundError("no round has been certified yet; the first risks come with the first model")
+        raise NotFoundError(why_no_model(self.directory, "risks"))
 
     def predictions(
         self,
