@@ -75,9 +75,23 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     if task == CONSORTIUM:
         lines = _of_consortium(found)
     else:
-        lines = _lines(found, of_fit, of_one_study=is_study(directory))
+        lines = _lines(found, of_fit, of_one_study=is_study(directory), lack=_lack(directory, found))
     title, *rest = lines
     emit(document, as_json=as_json, lines=[title, *warnings, *rest])
+
+
+def _lack(directory: Path, found: Status) -> str:
+    """Return a warning if the site lacks certified rounds; none while rounds go on, when a lag is usual."""
+    node = found.node
+    if node is None or node.standing is None or (node.runs and not node.standing.is_complete):
+        return ""
+    from ledgerfed.node.runtime.storage.backlog import read_backlog
+
+    try:
+        backlog = read_backlog(directory)
+    except LedgerFedError as error:
+        return f"It is not known whether this site has all certified rounds: {error}."
+    return "" if backlog is None else backlog.warning
 
 
 def _fit(directory: Path, found: Status) -> tuple[dict[str, Any] | None, list[str]]:
@@ -185,17 +199,21 @@ def _studies(found: Status) -> Iterator[str]:
     yield from ("", "Studies:", *(f"  {line}" for line in list_lines(found.studies)))
 
 
-def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False) -> Iterator[str]:
+def _lines(
+    found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = False, lack: str = ""
+) -> Iterator[str]:
     from ledgerfed.membership.course_notes import finish_lines
     from ledgerfed.membership.declared_sizes import sizes_in_words
     from ledgerfed.membership.network_sizes import sizes_in_force
     from ledgerfed.membership.secure_settings import promises
+    from ledgerfed.membership.studies.record import Stage
     from ledgerfed.node.runtime.health.concerns import listed
     from ledgerfed.protocol.replay.words import namer
     from ledgerfed.tasks.network.settings import model_in_words
     from ledgerfed.transport.peers_note import awaits_batch, sitting_out
 
     node, file = found.node, found.file
+    is_closed = of_one_study and found.studies[0].state == Stage.CLOSED
     yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
     if of_one_study:
         yield from (f"The study's state is {one.state}: {one.detail}." for one in found.studies)
@@ -208,7 +226,9 @@ def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = Fa
     yield from (f"Sizes: {line}." for line in sizes_in_force(file))
     if file.config.has_sums:
         yield f"Privacy is {'; '.join(promises(file.config))}."
-    if node is None:
+    if is_closed:
+        yield "The study is closed; more rounds need a new study (`ledgerfed study propose`)."
+    elif node is None:
         yield "No node has noted down its state here; `ledgerfed up` starts it."
     elif (standing := node.standing) is not None:
         block = f" at block {node.chain.block}" if node.chain and node.chain.block is not None else ""
@@ -228,7 +248,10 @@ def _lines(found: Status, of_fit: Sequence[str] = (), *, of_one_study: bool = Fa
         yield "The node runs, and has not read the chain yet."
     yield from of_fit
     if node is not None and node.standing is not None and node.standing.finish is not None:
-        yield from finish_lines(node.standing.finish, study=file.config.name if of_one_study else None)
+        study = file.config.name if of_one_study else None
+        yield from finish_lines(node.standing.finish, study, is_closed=is_closed, has_weights=not lack)
+    if lack:
+        yield lack
     if node is not None and node.runs and node.standing and node.turnout and node.turnout.sent:
         sent = listed(node.turnout.sent, namer(file.names))
         yield f"Updates in round {node.standing.round} so far: {sent}."

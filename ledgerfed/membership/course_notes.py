@@ -35,8 +35,10 @@ def finish_notes(finish: Finish | None) -> tuple[str, ...]:
     return () if finish is None else (f"the training is finished: {finish.words}",)
 
 
-def finish_lines(finish: Finish, study: str | None = None) -> tuple[str, ...]:
-    """Return why a training is finished, and the commands for its weights and for more rounds."""
+def finish_lines(
+    finish: Finish, study: str | None = None, *, is_closed: bool = False, has_weights: bool = True
+) -> tuple[str, ...]:
+    """Return why a training is finished, and the usable commands for its weights and for more rounds."""
     which = "" if study is None else f" --study {study}"
     export = f"`ledgerfed models{which} --export FILE"
     if finish.patience is None:
@@ -44,10 +46,11 @@ def finish_lines(finish: Finish, study: str | None = None) -> tuple[str, ...]:
     else:
         weights = f"{export} --round {finish.best_round}` writes the best weights"
         more = f"--patience {2 * finish.patience}"
-    return (
-        f"The training is finished: {finish.words}.",
-        f"{weights}; `ledgerfed config propose{which} {more}` votes for more rounds.",
-    )
+    commands = [weights] if has_weights else []
+    if not is_closed:
+        commands.append(f"`ledgerfed config propose{which} {more}` votes for more rounds")
+    finished = f"The training is finished: {finish.words}."
+    return (finished, f"{'; '.join(commands)}.") if commands else (finished,)
 
 
 def course_in_words(config: FederationConfig) -> str:

@@ -42,12 +42,15 @@ class Timing:
         chain = self._chain
         if chain.index in chain.view.suspended:
             return False
-        end, window = chain.view.end, chain.view.window
-        rank = chain.rank()
         if self.is_idle():
-            return rank == 0
+            return chain.rank() == 0
+        return self.relays_from() <= chain.head < chain.view.end + chain.view.window
+
+    def relays_from(self, index: int | None = None) -> int:
+        """Return the block from which on `index` (this node) may end a phase that is not idle."""
+        window, rank = self._chain.view.window, self._chain.rank(index)
         wait = 0 if rank == 0 else min(window // 2 + rank - 1, window - 1)
-        return end + wait <= chain.head < end + window
+        return self._chain.view.end + wait
 
     def may_propose(self, index: int | None = None) -> bool:
         """Return whether `index` (this node) may now propose evidence and send the certificate.
@@ -55,11 +58,15 @@ class Timing:
         The member that anchored the scores may at once; the others follow one by one after a quarter of the
         window, so that two proposals seldom compete.
         """
+        return self._chain.head >= self.proposes_from(index)
+
+    def proposes_from(self, index: int | None = None) -> int:
+        """Return the block from which on `index` (this node) may propose."""
         chain = self._chain
         window, rank = chain.config.windows.certify, chain.rank(index)
         patience = window // 4
         turn = max(1, (window - patience) // (2 * len(chain.config.committee)))
-        return chain.head >= self._scored_in() + min(rank and patience + rank * turn, window - 1)
+        return self._scored_in() + min(rank and patience + rank * turn, window - 1)
 
     def should_wait(self, eighths: int = 2, ahead: int = 0, spare: int | None = None) -> bool:
         """Return whether to wait for slow members: less than `eighths`/8 of the phase's window is over.

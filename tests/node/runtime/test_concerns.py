@@ -6,9 +6,11 @@ from dataclasses import replace
 
 import pytest
 
+from ledgerfed.display.remedies import in_study
 from ledgerfed.node.runtime.chain.watch import ChainSight
 from ledgerfed.node.runtime.health.concerns import concerns
 from ledgerfed.node.runtime.health.standing import Attends, LedgerSummary, NodeSight, RosterSummary, Turnout
+from ledgerfed.node.runtime.health.takeover import Takeover
 from ledgerfed.node.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.protocol.replay.words import namer
 
@@ -34,6 +36,27 @@ def test_members_that_can_be_spared_hold_no_round_up() -> None:
 def test_a_missing_quorum_names_those_of_the_committee_that_are_not_heard() -> None:
     found = said(replace(NODE, away=frozenset({1, 3})))
     assert "only 2 of the committee can take part. Not heard: south, west." in found["quorum-missing"]
+
+
+def test_only_a_node_that_hears_nobody_suspects_its_own_connection() -> None:
+    node, hint = replace(NODE, note={"index": 0}), "this machine's own network connection"
+    assert hint in said(replace(node, away=frozenset({1, 2, 3, 4})))["quorum-missing"]
+    assert hint not in said(replace(node, away=frozenset({1, 2, 3})))["quorum-missing"]
+
+
+def test_an_absent_relayer_is_named_with_the_time_of_the_takeover() -> None:
+    node = replace(NODE, away=frozenset({3}), takeover=Takeover(round=4, relayer=3, block=607, seconds=150))
+    (concern,) = concerns(node, None, None, (), NAME, 100.0)
+    assert not concern.stops
+    assert concern.what == (
+        "Round 4 waits for its relayer west, which is not heard; the others take over at block 607, in "
+        "about 150 s."
+    )
+
+
+def test_a_study_refers_to_the_plain_status_for_who_runs_the_chain() -> None:
+    text = said(None, replace(CHAIN, is_away=True))["chain-away"]
+    assert "`status` without --study says who runs it" in in_study(text, "net")
 
 
 def test_too_few_members_for_the_updates_are_a_missing_quorum_too() -> None:

@@ -110,6 +110,11 @@ class ChainWatch:
                 is_away=is_away,
             )
 
+    def block_seconds(self) -> float:
+        """Return the usual time between the last blocks; 0 until two have been seen."""
+        with self._lock:
+            return self._pace()
+
     def is_due(self) -> bool:
         """Return whether the watch must ask the chain itself."""
         seen = self.sight()
@@ -146,8 +151,11 @@ class ChainWatch:
                 except LedgerFedError as error:
                     self.failed(error)
 
+    def _pace(self) -> float:
+        return median_low(self._gaps) if self._gaps else 0.0
+
     def _patience(self) -> float:
-        pace = median_low(self._gaps) if self._gaps else 0.0
+        pace = self._pace()
         if self._is_embedded and pace < STILL_SECONDS:
             return STILL_SECONDS * slack()
         return max(STILL_SECONDS, _BLOCKS_MISSED * pace)

@@ -117,6 +117,7 @@ _OF_OTHERS: Final = (
 )
 """These are not told while the chain is away: its host also passes the members' messages on."""
 _ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
+_OWN_LINE: Final = "This node hears nobody, so first check this machine's own network connection."
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,7 +155,7 @@ def concerns_in(
         found = _of_study(home, chain, standing, _wait_of(home), at_home=at_home)
     else:
         found = _of_contract(home, chain, standing, at_home=at_home)
-        if not any(one.kind == QUORUM_MISSING for one in found):  # which names them
+        if not any(one.kind in (QUORUM_MISSING, MEMBERS_UNHEARD) for one in found):  # these name them
             found += tuple(_unheard(home))
         found += tuple(_of_studies(home, at_home=at_home)) if with_studies else ()
         found += tuple(
@@ -283,11 +284,14 @@ def _unheard(home: Path) -> Iterator[Concern]:
     others, name = {*node.standing.members} - {node.note.get("index")}, namer(read_names(home))
     if silent := node.away & others:
         who = "no other member" if silent == others else "only some members"
+        remedy = (
+            "Ask whether their nodes run, and what `ledgerfed status` says there; `ledgerfed peers` shows "
+            "the links to them."
+        )
         yield Concern(
             MEMBERS_UNHEARD,
             f"This node hears {who}. Not heard: {listed(silent, name)}.",
-            "Ask whether their nodes run, and what `ledgerfed status` says there; `ledgerfed peers` shows "
-            "the links to them.",
+            f"{_OWN_LINE} {remedy}" if silent == others else remedy,
             stops=silent == others and is_bare(home),
             members=tuple(map(name, sorted(silent))),
         )
@@ -374,7 +378,7 @@ def concerns(
         roster = live.standing.roster
         is_complete = live.standing.is_complete
         if not is_complete:
-            found += [*_held_up(roster, live.away, name)] or _too_few(live.standing, live.away, name)
+            found += _awaited_members(live, live.standing, name)
         if live.obstacle:
             remedy = "It asks the other members for them; if nobody has them, announce other rules."
             what = f"This member's node cannot follow the rules in force: {live.obstacle}."
@@ -415,10 +419,31 @@ def _chain_away(seen: ChainSight, now: float) -> Concern:
     else:
         what = f"The chain has made no block after {seen.block} for {span(now - seen.moved)}"
     remedy = (
-        "Start the node or the validators that run it; rounds then go on by themselves. `ledgerfed status` "
-        "says who runs it, and what to do if that machine is lost."
+        "Start the node or the validators that run it; rounds then go on by themselves. `status` without "
+        "--study says who runs it, and what to do if that machine is lost."
     )
     return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
+
+
+def _awaited_members(node: NodeSight, standing: LedgerSummary, name: Names) -> Iterator[Concern]:
+    """Yield whose absence stops the rounds, or else delays this one."""
+    others = {*standing.members} - {node.note.get("index")}
+    silent = node.away & others
+    stopping = [*_held_up(standing.roster, node.away, name)] or [*_too_few(standing, node.away, name)]
+    for concern in stopping:
+        is_cut_off = concern.kind == QUORUM_MISSING and silent == others
+        yield replace(concern, remedy=f"{_OWN_LINE} {concern.remedy}") if is_cut_off else concern
+    if not stopping and (takeover := node.takeover) is not None:
+        what = f"Round {takeover.round} {takeover.words(name)}."
+        if len(silent) > 1:
+            what += f" Not heard: {listed(silent, name)}."
+        yield Concern(
+            MEMBERS_UNHEARD,
+            what,
+            f"The round then goes on by itself, or sooner if the node of {name(takeover.relayer)} is back.",
+            members=tuple(map(name, sorted(silent))),
+            rounds=(takeover.round,),
+        )
 
 
 def _held_up(roster: RosterSummary | None, away: frozenset[int], name: Names) -> Iterator[Concern]:

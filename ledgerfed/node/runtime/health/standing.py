@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.consensus.finish import Finish
 from ledgerfed.node.runtime.chain.watch import ChainSight
+from ledgerfed.node.runtime.health.takeover import Takeover
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason, Verdict
@@ -177,6 +178,7 @@ class NodeSight:
     `objection` says why the terms in force, or the site's limits, keep the member from sending. The node
     saw the newest certified round first at the Unix time `certified_at`; 0 if it has not noted that.
     The members of a network that are `exempted_by_owner` got their exemption without a vote.
+    The round waits for a `takeover` if its relayer is not heard.
     """
 
     age: int
@@ -194,6 +196,7 @@ class NodeSight:
     objection: str = ""
     certified_at: int = 0
     exempted_by_owner: tuple[int, ...] = ()
+    takeover: Takeover | None = None
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -216,6 +219,7 @@ def read_sight(home: Path) -> NodeSight | None:
             objection=str(note.get("objection", "")),
             certified_at=int(note.get("certified_at", 0)),
             exempted_by_owner=tuple(map(int, note.get("exempted_by_owner", ()))),
+            takeover=Takeover(**note["takeover"]) if note.get("takeover") else None,
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

@@ -25,10 +25,13 @@ from ledgerfed.node.runtime.chain.watch import ChainWatch
 from ledgerfed.node.runtime.control import Control
 from ledgerfed.node.runtime.health.attendance import Attendance, roster_summary
 from ledgerfed.node.runtime.health.standing import LedgerSummary, Turnout, read_sight
+from ledgerfed.node.runtime.health.takeover import Takeover, awaited_takeover
 from ledgerfed.node.runtime.node_setup import NodeSetup
 from ledgerfed.node.runtime.running import DutyStep, Running
+from ledgerfed.protocol.replay.words import namer
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.released import keep_released
+from ledgerfed.store.names import read_names
 from ledgerfed.transport.crowd import crowd_factor, slack
 from ledgerfed.transport.peers_note import NOTE_SECONDS, PeersNote
 from ledgerfed.transport.zenoh_transport import LONGEST_PAUSE
@@ -49,10 +52,11 @@ class StateReporter:
     def __init__(
         self, home: Path, setup: NodeSetup, control: Control, *, consortium: StateReporter | None = None
     ) -> None:
-        self._control = control
+        self._home, self._control = home, control
         self._stack = ExitStack()
         self._is_study = consortium is not None
         is_embedded = setup.file.federation.chain_id in BLOCK_SECONDS
+        self._least_block_seconds = BLOCK_SECONDS.get(setup.file.federation.chain_id, 0.0)
         self._watch: ChainWatch = (
             consortium._watch if consortium else ChainWatch(setup.rpc, is_embedded=is_embedded)
         )
@@ -80,6 +84,8 @@ class StateReporter:
         self._contacts = () if setup.links is None else setup.links.contacts
         self._index: int | None = None
         self._unheard_since: dict[int, float] = {}
+        self._unheard: list[int] = []
+        self._takeover: Takeover | None = None
 
     def __enter__(self) -> Self:
         if self._is_study:
@@ -119,6 +125,7 @@ class StateReporter:
             if self._certified != len(agent.view.certified):
                 self._certified, self._certified_at = len(agent.view.certified), int(time.time())
             self._judge_end(agent)
+            self._follow_takeover(agent)
             self._exempted_by_owner = _exempted_by_owner(agent)
             self._obstacle = agent.node.chain.obstacle
             self._under_way = agent.under_way()
@@ -138,13 +145,22 @@ class StateReporter:
             self.write()
             with self._lock:
                 self._note.transport = None
-                self._unheard_since = {}
+                self._unheard_since, self._takeover = {}, None
 
     def failed(self, error: LedgerFedError) -> None:
         """Is called in the node's own thread after each step that has failed."""
         if isinstance(error, ChainUnreachableError):
             self._watch.failed(error)
         self._changed.set()
+
+    def _follow_takeover(self, agent: NodeAgent) -> None:
+        """Note whether the round waits for an absent relayer, and log each such wait once."""
+        before = self._takeover
+        block_seconds = max(self._watch.block_seconds(), self._least_block_seconds)
+        self._takeover = takeover = awaited_takeover(agent.node, self._unheard, block_seconds)
+        if takeover is not None and (before is None or before.block != takeover.block):
+            name = namer(read_names(self._home))
+            self._control.tell("waiting", f"round {takeover.round} {takeover.words(name)}")
 
     def _judge_end(self, agent: NodeAgent) -> None:
         """Note whether the task is finished, once a block, if the newest model is here."""
@@ -171,7 +187,8 @@ class StateReporter:
         """Bring the note up to date; a disk that refuses is told of once, and ends nothing."""
         with self._lock:
             chain = self._watch.sight()
-            standing, turnout = self._standing, self._turnout
+            standing, turnout, takeover = self._standing, self._turnout, self._takeover
+            self._unheard = self._away()
             facts = {
                 "version": VERSION,
                 "stopped": stopped,
@@ -184,7 +201,8 @@ class StateReporter:
                 "unread": self._unread,
                 "held_back": self._held_back,
                 "exempted_by_owner": self._exempted_by_owner,
-                "away": self._away(),
+                "away": self._unheard,
+                "takeover": None if takeover is None else asdict(takeover),
                 "obstacle": self._obstacle,
                 "chain_is_away": chain.is_away,
             }

@@ -35,6 +35,8 @@ from ledgerfed.membership.motions import (
 )
 from ledgerfed.membership.network_sizes import with_named_sizes
 from ledgerfed.membership.owner_limits import needs_quorum
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.record import Stage
 from ledgerfed.membership.tally import OBSTACLES
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.membership.vector_plan import NetworkPlan
@@ -48,6 +50,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.replay.epochs import require_applicable
 from ledgerfed.released import keep_released
 from ledgerfed.store import open_store
+from ledgerfed.store.study_folders import is_study
 from ledgerfed.transport import peers_note
 from ledgerfed.transport.peer_tracker import SILENT_SECONDS
 
@@ -156,8 +159,9 @@ def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Ch
     The owner's replaces what it has announced before.
     Raises:
         ConfigurationError, InvalidValueError: it cannot follow the epoch in force.
-        ConflictError: this member has no vote.
+        ConflictError: this member has no vote, or the study is closed.
     """
+    _require_not_closed(directory)
     after = read_federation_file(following)
     with _connected(directory, rpc) as (voter, kept):
         require_next_epoch(following, after, kept)
@@ -178,6 +182,7 @@ def propose_plan(
     The members named in `exempt` become exempt, and those in `not_exempt` cease to be. Sizes, exemptions and
     the scoring loss always need a quorum. It raises as `propose_file`, and NotFoundError for a name.
     """
+    _require_not_closed(directory)
     with _connected(directory, rpc) as (voter, kept):
         now = _in_force(voter, kept)
         after = with_named_sizes(now, sizes) if sizes else now
@@ -189,6 +194,14 @@ def propose_plan(
             raise ConflictError("these settings are in force already; `ledgerfed config show` lists them")
         now.config.require_successor(after.config)
         return _propose(voter, kept, after, what="these settings")
+
+
+def _require_not_closed(directory: Path) -> None:
+    if is_study(directory) and StudyBook(directory).record_in(directory).stage is Stage.CLOSED:
+        raise ConflictError(
+            f"the study {directory.resolve().name!r} is closed; more rounds or other settings need a new "
+            "study (`ledgerfed study propose`)"
+        )
 
 
 def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what: str) -> ChangeOutcome:
