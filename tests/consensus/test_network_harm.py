@@ -10,6 +10,7 @@ from support.network.networks import TinyClient, probabilities, tiny_run
 
 import ledgerfed as lf
 from ledgerfed.audit.results.network_harm import doubt_notes, harm_warnings
+from ledgerfed.consensus.vector.doubts import Doubt
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.network_basis import REFITTED, Training
@@ -103,6 +104,16 @@ def test_a_far_too_long_update_is_no_drift(monkeypatch, factor, may_drift):
     run = refitted_run(clients)
     run.play(), run.play()
     assert {trial.may_drift for trial in trials if trial.candidate.index == 0} == {may_drift}
+
+
+@pytest.mark.parametrize(("top_k", "may_drift"), [(ONE, True), (ONE // 2, False)])
+def test_a_sparse_update_against_the_others_is_no_drift(monkeypatch, top_k, may_drift):
+    trials, against = [], Doubt(is_reversed=True, is_long=False, is_large=False, climbed=0)
+    clients = "ledgerfed.tasks.network.clients"
+    monkeypatch.setattr(f"{clients}.harm_scores.doubts", lambda *_: dict.fromkeys(range(4), against))
+    monkeypatch.setattr(f"{clients}.task.due_trials", lambda *given: trials.extend(due_trials(*given)) or [])
+    refitted_run(sites(4), top_k=top_k).play()
+    assert {trial.may_drift for trial in trials} == {may_drift}
 
 
 def test_rules_9_still_admit_that_site():

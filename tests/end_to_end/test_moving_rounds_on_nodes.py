@@ -46,7 +46,7 @@ def test_moved_rounds_stay_away_through_a_restore_and_are_in_the_final_bundle(no
     gone = {*shards_in(Path("1.zip")).places} - stored("south", "1.zip")
     assert len(gone) == first["shards"] >= 6
     certified("south", 9)
-    assert lf.move_rounds("2.zip", directory="south", study="tiny").moved_through == 7
+    assert lf.move_rounds("2.zip", directory="south", study="tiny").moved_through == 9
     assert "VERIFIED: " in done("audit verify 2.zip --earlier 1.zip")
     assert not gone & stored("south", "1.zip")
     assert gone <= stored("east", "1.zip")

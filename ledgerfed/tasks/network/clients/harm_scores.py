@@ -13,7 +13,8 @@ with a refitted offset for each output rises only for the second. Rules:
 6. Honest updates raise the others' loss too, through client drift and overfitting. They change the model's
    calibration, whereas wrong labels destroy its discrimination. So harm counts in full only as far as the
    update, over its share, takes more than DRIFT of the agreement. Otherwise it counts for MISCALIBRATION.
-   An update that is beyond its norm limit, or points back at the first model, is no drift.
+   An update that is beyond its norm limit, or points back at the first model, is no drift. Under `top_k`,
+   where climbing does not show, neither is one that points against the others.
 7. A harmful member's update gets neither clipping nor that discount. Both grow as the model converges without
    it, so it would seem mended.
 8. A validator that has joined or restarted evaluates the first model in place of one update.
@@ -84,6 +85,7 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
     clips = {index: clipping(given, c, usual, leeway) for index, c in candidates.items()}
     pulls = {index: sizes[index] * clips[index] * isqrt(c.square) for index, c in candidates.items()}
     against = doubts(given, seen)
+    is_sparse = given.config.training is not None and given.config.training.top_k < ONE
     trials = []
     for index in by_lot(given, pulls)[:SCORED]:
         record = last_measures(given, index)
@@ -92,7 +94,8 @@ def due_trials(given: RoundInput, seen: Survey) -> list[Trial]:
         if is_harmful:  # rule 7
             trials.append(Trial(candidates[index], share, clipping=1.0, may_drift=False))
         else:
-            may_drift = not against[index].is_long and seen.bearings[index].cosine > HOSTILE
+            is_suspect = against[index].is_doubtful if is_sparse else against[index].is_long
+            may_drift = not is_suspect and seen.bearings[index].cosine > HOSTILE
             trials.append(Trial(candidates[index], share, clipping=clips[index] / ONE, may_drift=may_drift))
     return trials
 
