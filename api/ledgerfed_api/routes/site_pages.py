@@ -82,7 +82,7 @@ def show_draft(request: Request, name: Name) -> Response:
     site = site_desk(request)
     draft = site.drafts.named(name)
     review = draft_review(site, draft) if person_of(request).may_sign else None
-    return _page(request, "review.html", {"draft": site.shown(draft), "review": review})
+    return _page(request, "draft.html", {"draft": site.shown(draft), "review": review})
 
 
 @router.get("/record", summary="Page: the site's record")

@@ -1,0 +1,74 @@
+"""The values of a codebook.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Final
+
+OUTCOMES: Final = "outcomes"
+"""The name of a data set's main table; a folder's other tables are named after their files."""
+
+
+class ColumnKind(StrEnum):
+    """What a column holds."""
+
+    NUMBER = "number"
+    CATEGORY = "category"
+    DATE = "date"
+    ID = "id"
+    TEXT = "text"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Entry:
+    """One column of a data set.
+
+    Attributes:
+        table: OUTCOMES, or a modality.
+        column: its heading in the site's table; only custodians see that.
+        name: what plans and formulas call it.
+        kind: what it holds.
+        label: what people call it, such as "Systolic blood pressure"; it may be empty.
+        unit: that of a number, after any conversion in IT's column settings; it may be empty.
+        codes: a category's level for each value as it is written. Several values may share a level.
+        missing: the values, as they are written, that stand for a missing one.
+        is_listed: whether researchers see it.
+    """
+
+    table: str = OUTCOMES
+    column: str
+    name: str
+    kind: ColumnKind
+    label: str = ""
+    unit: str = ""
+    codes: Mapping[str, str] = field(default_factory=dict)
+    missing: tuple[str, ...] = ()
+    is_listed: bool = True
+
+    @property
+    def title(self) -> str:
+        """Its label, or else its name."""
+        return self.label or self.name
+
+    @property
+    def levels(self) -> tuple[str, ...]:
+        """A category's levels, each once, in the order of its codes."""
+        return tuple(dict.fromkeys(self.codes.values()))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Codebook:
+    """A data set's `entries`, as a custodian has confirmed them at a Unix `time`."""
+
+    entries: tuple[Entry, ...] = ()
+    confirmed_by: str = ""
+    time: int = 0
+
+    def listed(self, table: str | None = OUTCOMES) -> tuple[Entry, ...]:
+        """Return the entries of a table that researchers see; with None, those of all tables."""
+        return tuple(entry for entry in self.entries if entry.is_listed and table in (None, entry.table))
