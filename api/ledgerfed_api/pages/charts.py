@@ -16,7 +16,7 @@ Point = tuple[float, float]
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """Points of one line; `kind` is its class in page.css. A gap is a value that is not finite."""
+    """Points of one line; `kind` is its class in results.css. A gap is a value that is not finite."""
 
     kind: str
     points: Sequence[Point]

@@ -21,7 +21,7 @@ FAINT: Final = "faint"
 
 @dataclass(frozen=True, slots=True)
 class Curve:
-    """A line; `kind` is its class in page.css."""
+    """A line; `kind` is its class in results.css."""
 
     name: str
     kind: str
