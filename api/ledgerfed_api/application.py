@@ -28,6 +28,8 @@ from ledgerfed_api.own_risks import OwnRisks
 from ledgerfed_api.rate_limit import RateLimit
 from ledgerfed_api.routes import (
     answers,
+    draft_pages,
+    drafts,
     epochs,
     federations,
     history,
@@ -149,9 +151,12 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         answers,
         sign_in,
         site_pages,
+        draft_pages,
     ):
         app.include_router(routes.router)
     app.include_router(site.of_researchers)
+    app.include_router(drafts.of_researchers)
+    app.include_router(drafts.of_custodians)
     app.include_router(site.of_custodians)
     app.include_router(validations.router)
     app.include_router(outputs.router)

@@ -9,6 +9,7 @@ from typing import Any
 from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
 
+from ledgerfed_api.draft_schemas import DRAFT_EXAMPLES
 from ledgerfed_api.problems import MEDIA_TYPE, Problem
 from ledgerfed_api.rate_limit import MOST_BYTES, MOST_REQUESTS
 from ledgerfed_api.result_schemas import OUTPUT_EXAMPLES
@@ -110,7 +111,7 @@ def _document(app: FastAPI) -> dict[str, Any]:
                 content["example"] = examples[operation["operationId"]]
             elif content is not None and operation["tags"] == ["site"]:
                 schema = content["schema"]["$ref"].rpartition("/")[2]
-                content["example"] = {**EXAMPLES, **OUTPUT_EXAMPLES}[schema]
+                content["example"] = {**EXAMPLES, **DRAFT_EXAMPLES, **OUTPUT_EXAMPLES}[schema]
     document["paths"][app.openapi_url] = {"get": _ITSELF}
     document["components"]["securitySchemes"] = {"readerKey": _KEY}
     document["components"]["schemas"] = dict(sorted(schemas.items()))

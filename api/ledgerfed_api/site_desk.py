@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import hashlib
 import threading
-import time
 from collections.abc import Callable
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -42,15 +41,14 @@ from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.drafts import TASKS, Drafts, FieldError, SavedDraft, about_field
 from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.sdk.review import Review, is_as_recorded
-from ledgerfed.sdk.toml_text import toml_text
-from ledgerfed.store.site_record import acting, entries, note
+from ledgerfed.store.site_record import acting, entries
 from ledgerfed.store.study_folders import consortium_home
 from ledgerfed_api import site_schemas as schemas
 from ledgerfed_api.access import STUDY_PREFIX, person_of
 from ledgerfed_api.below_path import top_of
-from ledgerfed_api.problems import ForbiddenError
 
-_SIGNING: Final = threading.Lock()
+SIGNING: Final = threading.Lock()
+"""Held while a request signs, and while one changes a draft."""
 _SILENT: Final = ("progress", "analysis", "codebook", "disclosure")
 _LATER_FIELDS: Final[dict[str, Any]] = {"checked": True, "mapping": {"__all__": {"own_unit"}}}
 """Left out of a request's digest, which so stays that of release 0.2.0; the data are compared besides."""
@@ -80,20 +78,6 @@ class SiteDesk:
         except LedgerFedError as error:
             why = error if person_of(self._request).is_member else "a custodian can see why"
             raise InvalidValueError(f"the data set {name!r} cannot be read: {why}") from error
-
-    def shown(self, draft: SavedDraft) -> schemas.DraftItem:
-        """Return a draft as REST gives it."""
-        page = f"{top_of(self._request.scope)}/drafts/{draft.name}"
-        fields = {key: value for key, value in asdict(draft).items() if key != "revision"}
-        return schemas.DraftItem(**fields, digest=draft.digest, page=page)
-
-    def save(self, given: schemas.NewDraft) -> SavedDraft:
-        """Check and keep a draft."""
-        with about_field("plan"):
-            plan = given.plan if isinstance(given.plan, str) else toml_text(given.plan)
-        fields = given.model_dump() | {"plan": plan, "author": self._person, "time": int(time.time())}
-        with _SIGNING:
-            return self.drafts.save(SavedDraft(**fields))
 
     def check_draft(self, name: str, given: schemas.DraftCheck) -> schemas.Checked:
         """Return what a proposal of the draft would say, or why it would be refused."""
@@ -246,7 +230,7 @@ class SiteDesk:
         later = _LATER_FIELDS if getattr(given, "named", False) else _LATER_FIELDS | {"named": True}
         said = f"{action} {given.model_dump_json(exclude=later) if given else ''}"
         digest = hashlib.sha256(said.encode()).hexdigest()
-        with _SIGNING, acting(person=self._person):
+        with SIGNING, acting(person=self._person):
             signed = [entry for entry in entries(self.home) if _has_signed(entry, name)]
             newest = signed[-1] if signed else {}
             is_same_request = newest.get("request") == digest and name in self.site.studies
@@ -268,14 +252,6 @@ class SiteDesk:
             notes=self._notes,
             page=f"{top_of(self._request.scope)}{STUDY_PREFIX}{quote(name)}",
         )
-
-    def discard(self, name: str) -> None:
-        """Delete a draft: one's own, or as a custodian any."""
-        with _SIGNING, acting(person=self._person):
-            if self.drafts.named(name).author != self._person and not person_of(self._request).may_sign:
-                raise ForbiddenError("only its author or a custodian discards a draft")
-            note(self.home, "discard the draft", name)
-            self.drafts.discard(name)
 
 
 def _has_signed(entry: dict[str, Any], study: str) -> bool:

@@ -1,4 +1,4 @@
-"""What a site's people send and get: data sets, drafts, answers to studies, and the record.
+"""What a site's people send and get: data sets, signatures, answers to studies, and the record.
 
 Internal: it may change in any release.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, JsonValue
+from pydantic import BaseModel, ConfigDict, Field
 
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed_api.record_schemas import EXAMPLE_INTEGRITY, RecordIntegrity
@@ -28,14 +28,15 @@ _AS_IN_TRAINING = "A validation takes the risk study's files by default"
 _HASH = "0" * 64
 
 
-def _like(**example: Any) -> ConfigDict:
+def strict_like(**example: Any) -> ConfigDict:
+    """Return the configuration of a request's schema, which takes no unknown key."""
     return ConfigDict(extra="forbid", allow_inf_nan=False, json_schema_extra={"examples": [example]})
 
 
 class ColumnMapping(BaseModel):
     """The site's own `column` for one of the study's; it adds to IT's settings of that column."""
 
-    model_config = _like(table="statistics", name="sex", column="GENDER", codes={"1": "M", "2": "F"})
+    model_config = strict_like(table="statistics", name="sex", column="GENDER", codes={"1": "M", "2": "F"})
     table: Name = Field(description="`statistics`, or for risks `outcomes` or a modality")
     name: Name
     column: Name = Field(description="An empty one is refused")
@@ -53,26 +54,10 @@ Mapped = Annotated[
 ]
 
 
-class NewDraft(BaseModel):
-    """A study as a researcher would propose it."""
-
-    model_config = _like(name="aspirin", purpose="Deaths by arm", data="stroke", task="risk")
-    name: Name
-    purpose: str = Field(max_length=2000)
-    data: Name = Field(description="The name of a data set; never a path or a query")
-    task: Literal["statistics", "risk", "forecast"]
-    plan: str | dict[str, JsonValue] = Field("", description="Statistics: the plan as TOML, or as an object")
-    settings: dict[Name, JsonValue] = Field({}, description="The task's, and `target`, `time` and `series`")
-    predecessor: Name | None = Field(None, description="The study whose settings it starts from")
-    invite: Names = Field([], description="Default: all members")
-    least: Least = None
-    days: float = Field(14.0, gt=0, le=366, description="How long it waits for answers")
-
-
 class SignedDraft(BaseModel):
     """A custodian's consent to a draft, which proposes and approves it."""
 
-    model_config = _like(draft="aspirin", digest=_HASH, ethics="EC 2026-114")
+    model_config = strict_like(draft="aspirin", digest=_HASH, ethics="EC 2026-114")
     draft: Name
     digest: Name = Field(description="That of the draft as it was read; a changed draft is refused")
     mapping: Mapped = None
@@ -84,7 +69,7 @@ class SignedDraft(BaseModel):
 class DraftCheck(BaseModel):
     """How a draft's data set is mapped for a check."""
 
-    model_config = _like(mapping=[])
+    model_config = strict_like(mapping=[])
     mapping: Mapped = None
     digest: Name | None = Field(
         None, description="That of the draft as it was read; a changed one is refused"
@@ -94,7 +79,7 @@ class DraftCheck(BaseModel):
 class DataCheck(BaseModel):
     """A data set, as it would be brought to a study."""
 
-    model_config = _like(data="stroke")
+    model_config = strict_like(data="stroke")
     data: Name = Field("", description=f"The name of a data set; never a path or a query. {_AS_IN_TRAINING}")
     mapping: Mapped = None
     columns: dict[Literal["target", "time", "series"], Name] = Field({}, description="Default: detected")
@@ -103,7 +88,7 @@ class DataCheck(BaseModel):
 class Approval(DataCheck):
     """A custodian's approval. Without `data`, it changes `least` or `expose` of one that stands."""
 
-    model_config = _like(proposal=f"0x{_HASH}", data="stroke", ethics="EC 2026-114")
+    model_config = strict_like(proposal=f"0x{_HASH}", data="stroke", ethics="EC 2026-114")
     proposal: Name = Field(description="The hash of the proposal that was read")
     data: Name = ""
     least: Least = None
@@ -116,7 +101,7 @@ class Approval(DataCheck):
 class ValidationPlan(BaseModel):
     """The validation of a risk study's certified model."""
 
-    model_config = _like(name="stroke-validation", by="sex=F,M")
+    model_config = strict_like(name="stroke-validation", by="sex=F,M")
     name: Name = Field(min_length=1, description="Of the new study")
     model: Name | None = Field(None, description="The model's hash; default: the newest finished fit")
     data: Name = Field("", description=f"The name of a data set; never a path or a query. {_AS_IN_TRAINING}")
@@ -139,7 +124,7 @@ class SignedValidation(ValidationPlan):
 class Refusal(BaseModel):
     """Why a site declines or leaves a study; all members can read that."""
 
-    model_config = _like(reason="No consent for this purpose")
+    model_config = strict_like(reason="No consent for this purpose")
     reason: str = Field("", max_length=2000)
     expose: bool = Field(default=False, description="A difference from an earlier study may show this site")
 
@@ -147,14 +132,14 @@ class Refusal(BaseModel):
 class Members(BaseModel):
     """Members by name."""
 
-    model_config = _like(members=["west"])
+    model_config = strict_like(members=["west"])
     members: Names = Field(min_length=1)
 
 
 class Closure(BaseModel):
     """Why a site votes to close a study."""
 
-    model_config = _like(reason="It has its result")
+    model_config = strict_like(reason="It has its result")
     reason: str = Field("", max_length=2000)
 
 
@@ -178,31 +163,6 @@ class DataSetColumns(DataSetItem):
     tables: dict[str, dict[str, str]] = Field(
         description="Each column's kind, by table", examples=[{"outcomes": {"age": "number"}}]
     )
-
-
-class DraftItem(Schema):
-    """A draft that waits for a custodian; `plan` is TOML, and `time` a Unix time."""
-
-    name: str
-    purpose: str
-    data: str
-    task: str
-    plan: str
-    settings: dict[str, Any]
-    predecessor: str | None
-    invite: list[str]
-    least: int | None
-    days: float
-    author: str
-    time: int
-    digest: str
-    page: str
-
-
-class DraftList(Paged):
-    """The drafts of a site, oldest first."""
-
-    items: list[DraftItem]
 
 
 class ColumnCounts(Schema):
@@ -273,11 +233,6 @@ class SiteRecord(Paged):
 
 _LAST_PAGE: Final = {"next_cursor": None, "next": None}
 _DATA_SET: Final = {"name": "stroke", "kind": "database", "description": "The stroke registry"}
-_DRAFT: Final = {
-    **{"name": "relapse", "purpose": "Who relapses", "data": "stroke", "task": "risk", "plan": ""},
-    **{"settings": {}, "predecessor": None, "invite": [], "least": None, "days": 14.0},
-    **{"author": "research-office", "time": 1_798_000_000, "digest": _HASH, "page": "/drafts/relapse"},
-}
 _COUNTS: Final = {
     "table": "statistics",
     "name": "age",
@@ -290,8 +245,6 @@ _ENTRY: Final = RecordEntry(time=1_798_000_000, person="data-office", action="de
 EXAMPLES: Final[dict[str, dict[str, Any]]] = {
     "DataSets": {"items": [_DATA_SET], **_LAST_PAGE},
     "DataSetColumns": _DATA_SET | {"tables": {"outcomes": {"age": "number", "sex": "text"}}},
-    "DraftItem": _DRAFT,
-    "DraftList": {"items": [_DRAFT], **_LAST_PAGE},
     "Checked": {
         "fits": True,
         "problem": None,

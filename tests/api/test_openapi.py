@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import write_api_examples
 from fastapi import routing
-from ledgerfed_api import result_schemas, risk_schemas, schemas, site_schemas, study_schemas
+from ledgerfed_api import draft_schemas, result_schemas, risk_schemas, schemas, site_schemas, study_schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
@@ -70,6 +70,7 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
                 | vars(study_schemas)
                 | vars(history)
                 | vars(site_schemas)
+                | vars(draft_schemas)
             )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1

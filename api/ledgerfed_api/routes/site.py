@@ -1,4 +1,4 @@
-"""What a site's researchers and custodians do: data sets, drafts, answers to studies, and the record.
+"""What a site's researchers and custodians do: data sets, signatures, answers to studies, and the record.
 
 Each route is in the router of the least role that it takes, and is a thin call of the SDK. A directory
 without a `site.toml` has none of them.
@@ -49,7 +49,8 @@ def require_role(request: Request, role: Role) -> None:
         request.app.state.rate_limit.count(person.in_record, time.monotonic())
 
 
-def _router(role: Role) -> APIRouter:
+def router_for(role: Role) -> APIRouter:
+    """Return a router whose routes take this role."""
     admit: Callable[[Request], None] = lambda request: require_role(request, role)  # noqa: E731
     limits = {"most_bytes": MOST_BYTES, "remedy": "send a shorter plan or mapping", "admit": admit}
     return APIRouter(prefix="/v1", tags=["site"], route_class=type(f"Of{role.name}", (GuardedRoute,), limits))
@@ -64,7 +65,7 @@ def site_desk(request: Request) -> SiteDesk:
 
 Site = Annotated[SiteDesk, Depends(site_desk)]
 Name = Annotated[str, Path(max_length=200, examples=["aspirin"])]
-of_researchers, of_custodians = _router(Role.RESEARCHER), _router(Role.CUSTODIAN)
+of_researchers, of_custodians = router_for(Role.RESEARCHER), router_for(Role.CUSTODIAN)
 
 
 @of_researchers.get("/datasets", summary="The site's data sets")
@@ -78,33 +79,6 @@ def list_datasets(site: Site, desk: DeskOf, asked: WholeAsked) -> schemas.DataSe
 def get_dataset(site: Site, name: Name) -> schemas.DataSetColumns:
     """For researchers: the names and kinds of its columns, and none of its values."""
     return schemas.DataSetColumns(**_about(site, name), tables=site.columns(name))
-
-
-@of_researchers.get("/drafts", summary="The drafts that wait for a custodian")
-def list_drafts(site: Site, desk: DeskOf, asked: WholeAsked) -> schemas.DraftList:
-    """For researchers. Other sites know nothing of a draft."""
-    page = cut_list(None, desk.cursors, asked, site.drafts.all(), lambda one: (one.time, one.name))
-    items = [*map(site.shown, page.items)]
-    return schemas.DraftList(items=items, next_cursor=page.next_cursor, next=page.next)
-
-
-@of_researchers.post("/drafts", summary="Draft a study")
-def save_draft(site: Site, draft: schemas.NewDraft) -> schemas.DraftItem:
-    """For researchers. It replaces their own draft of that name; nothing is signed, and no row is read."""
-    return site.shown(site.save(draft))
-
-
-@of_researchers.get("/drafts/{name}", summary="One draft")
-def get_draft(site: Site, name: Name) -> schemas.DraftItem:
-    """For researchers. A custodian signs it by its `digest`."""
-    return site.shown(site.drafts.named(name))
-
-
-@of_researchers.delete("/drafts/{name}", summary="Discard a draft")
-def discard_draft(site: Site, name: Name) -> schemas.DraftList:
-    """For its author, or a custodian. The answer has the drafts that are left."""
-    site.discard(name)
-    return schemas.DraftList(items=[*map(site.shown, site.drafts.all())], next_cursor=None, next=None)
 
 
 @of_custodians.post("/drafts/{name}/check", summary="Check a draft against its data set")

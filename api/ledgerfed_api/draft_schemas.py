@@ -1,0 +1,66 @@
+"""What a site's people send and get about drafts.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final, Literal
+
+from pydantic import BaseModel, Field, JsonValue
+
+from ledgerfed_api.schemas import Paged, Schema
+from ledgerfed_api.site_schemas import Least, Name, Names, strict_like
+
+
+class NewDraft(BaseModel):
+    """A study as a researcher would propose it."""
+
+    model_config = strict_like(name="aspirin", purpose="Deaths by arm", data="stroke", task="risk")
+    name: Name
+    purpose: str = Field(max_length=2000)
+    data: Name = Field(description="The name of a data set; never a path or a query")
+    task: Literal["statistics", "risk", "forecast"]
+    plan: str | dict[str, JsonValue] = Field("", description="Statistics: the plan as TOML, or as an object")
+    settings: dict[Name, JsonValue] = Field({}, description="The task's, and `target`, `time` and `series`")
+    predecessor: Name | None = Field(None, description="The study whose settings it starts from")
+    invite: Names = Field([], description="Default: all members")
+    least: Least = None
+    days: float = Field(14.0, gt=0, le=366, description="How long it waits for answers")
+
+
+class DraftItem(Schema):
+    """A draft that waits for a custodian; `plan` is TOML, and `time` a Unix time."""
+
+    name: str
+    purpose: str
+    data: str
+    task: str
+    plan: str
+    settings: dict[str, Any]
+    predecessor: str | None
+    invite: list[str]
+    least: int | None
+    days: float
+    author: str
+    time: int
+    digest: str
+    page: str
+
+
+class DraftList(Paged):
+    """The drafts of a site, oldest first."""
+
+    items: list[DraftItem]
+
+
+_DRAFT: Final = {
+    **{"name": "relapse", "purpose": "Who relapses", "data": "stroke", "task": "risk", "plan": ""},
+    **{"settings": {}, "predecessor": None, "invite": [], "least": None, "days": 14.0},
+    **{"author": "research-office", "time": 1_798_000_000, "digest": "0" * 64, "page": "/drafts/relapse"},
+}
+DRAFT_EXAMPLES: Final[dict[str, dict[str, Any]]] = {
+    "DraftItem": _DRAFT,
+    "DraftList": {"items": [_DRAFT], "next_cursor": None, "next": None},
+}
+"""Made-up answers for the OpenAPI document, by schema."""

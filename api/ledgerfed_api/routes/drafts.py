@@ -1,0 +1,59 @@
+"""The drafts of a site's researchers. A custodian checks and signs one in `routes.site`.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Any
+
+from fastapi import Depends, Request
+
+from ledgerfed_api import draft_schemas as schemas
+from ledgerfed_api.paging import WholeAsked, cut_list
+from ledgerfed_api.readers import Role
+from ledgerfed_api.routes.parameters import DeskOf
+from ledgerfed_api.routes.site import Name, router_for
+
+if TYPE_CHECKING:
+    from ledgerfed_api.draft_desk import DraftDesk
+else:
+    DraftDesk = Any  # the SDK is loaded by the first such request
+
+
+def draft_desk(request: Request) -> DraftDesk:
+    """Return the site's drafts as the request's person reaches them."""
+    from ledgerfed_api import draft_desk
+
+    return draft_desk.DraftDesk(request)
+
+
+DraftsOf = Annotated[DraftDesk, Depends(draft_desk)]
+of_researchers, of_custodians = router_for(Role.RESEARCHER), router_for(Role.CUSTODIAN)
+
+
+@of_researchers.get("/drafts", summary="The drafts that wait for a custodian")
+def list_drafts(drafts: DraftsOf, desk: DeskOf, asked: WholeAsked) -> schemas.DraftList:
+    """For researchers. Other sites know nothing of a draft."""
+    page = cut_list(None, desk.cursors, asked, drafts.store.all(), lambda draft: (draft.time, draft.name))
+    items = [*map(drafts.describe, page.items)]
+    return schemas.DraftList(items=items, next_cursor=page.next_cursor, next=page.next)
+
+
+@of_researchers.post("/drafts", summary="Draft a study")
+def save_draft(drafts: DraftsOf, draft: schemas.NewDraft) -> schemas.DraftItem:
+    """For researchers. It replaces their own draft of that name; nothing is signed, and no row is read."""
+    return drafts.describe(drafts.save(draft))
+
+
+@of_researchers.get("/drafts/{name}", summary="One draft")
+def get_draft(drafts: DraftsOf, name: Name) -> schemas.DraftItem:
+    """For researchers. A custodian signs it by its `digest`."""
+    return drafts.describe(drafts.store.named(name))
+
+
+@of_researchers.delete("/drafts/{name}", summary="Discard a draft")
+def discard_draft(drafts: DraftsOf, name: Name) -> schemas.DraftList:
+    """For its author, or a custodian. The answer has the drafts that are left."""
+    drafts.discard(name)
+    return schemas.DraftList(items=[*map(drafts.describe, drafts.store.all())], next_cursor=None, next=None)
