@@ -6,11 +6,11 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import time
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from fastapi import Request
 
-from ledgerfed.sdk.drafts import Drafts, SavedDraft, about_field
+from ledgerfed.sdk.drafts import Drafts, FieldError, Return, SavedDraft, about_field
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.store.site_record import acting, note
 from ledgerfed.store.study_folders import consortium_home
@@ -31,21 +31,62 @@ class DraftDesk:
 
     def describe(self, draft: SavedDraft) -> schemas.DraftItem:
         """Return a draft as REST gives it."""
-        fields = {key: value for key, value in asdict(draft).items() if key != "revision"}
+        fields = {key: value for key, value in asdict(draft).items() if key in schemas.DraftItem.model_fields}
         return schemas.DraftItem(**fields, digest=draft.digest, page=f"{self._top}/drafts/{draft.name}")
 
-    def save(self, given: schemas.NewDraft) -> SavedDraft:
-        """Check and keep a draft."""
-        with about_field("plan"):
-            plan = given.plan if isinstance(given.plan, str) else toml_text(given.plan)
-        fields = given.model_dump() | {"plan": plan, "author": self._person.in_record}
+    def save(self, draft: SavedDraft, *, is_new: bool = False) -> SavedDraft:
+        """Check and keep a draft as this person's; unless it `is_new`, in place of their own of its name."""
         with SIGNING:
-            return self.store.save(SavedDraft(**fields, time=int(time.time())))
+            if is_new and any(other.name == draft.name for other in self.store.all()):
+                raise FieldError(f"there is a draft {draft.name!r} already; choose another name", "name")
+            return self._keep(replace(draft, author=self._person.in_record), None)
+
+    def edit(self, name: str, digest: str | None, draft: SavedDraft) -> SavedDraft:
+        """Replace a draft, which keeps its author; ConflictError: it no longer has the digest."""
+        with SIGNING:
+            earlier = self.own(name, "edits")
+            if digest is not None:
+                earlier.require_digest(digest)
+            return self._keep(replace(draft, author=earlier.author), earlier)
+
+    def give_back(self, name: str, given: schemas.DraftReturn) -> SavedDraft:
+        """Return a draft to its author with a comment."""
+        with SIGNING, acting(person=self._person.in_record):
+            draft = self.store.named(name)
+            if given.digest is not None:
+                draft.require_digest(given.digest)
+            returned = Return(comment=given.comment, person=self._person.in_record, time=int(time.time()))
+            draft = self.store.give_back(draft, returned)
+            note(self.home, "return the draft", name, what=given.comment)
+            return draft
+
+    def own(self, name: str, verb: str) -> SavedDraft:
+        """Return a draft that this person may change; ForbiddenError: it is another researcher's."""
+        draft = self.store.named(name)
+        if draft.author != self._person.in_record and not self._person.may_sign:
+            raise ForbiddenError(f"only its author or a custodian {verb} a draft")
+        return draft
 
     def discard(self, name: str) -> None:
         """Delete a draft: one's own, or as a custodian any."""
         with SIGNING, acting(person=self._person.in_record):
-            if self.store.named(name).author != self._person.in_record and not self._person.may_sign:
-                raise ForbiddenError("only its author or a custodian discards a draft")
+            self.own(name, "discards")
             note(self.home, "discard the draft", name)
             self.store.discard(name)
+
+    def _keep(self, draft: SavedDraft, replaces: SavedDraft | None) -> SavedDraft:
+        saved = self.store.save(replace(draft, time=int(time.time())), replaces)
+        is_written = saved.revision == draft.revision
+        with acting(person=self._person.in_record):
+            if is_written and saved.author != self._person.in_record:
+                note(self.home, "edit the draft", saved.name, what=f"drafted by {saved.author}")
+            elif is_written and saved.times_returned:
+                note(self.home, "send the draft again", saved.name)
+        return saved
+
+    @staticmethod
+    def draft_of(given: schemas.NewDraft) -> SavedDraft:
+        """Return the draft that a request describes, not yet checked."""
+        with about_field("plan"):
+            plan = given.plan if isinstance(given.plan, str) else toml_text(given.plan)
+        return SavedDraft(**given.model_dump(exclude={"digest", "plan"}), plan=plan)

@@ -67,6 +67,7 @@ ROUTES: Final[Mapping[Content, tuple[str, ...]]] = {
         *_get("/data", "/propose", "/drafts/{name}"),
         *_get("/v1/datasets", "/v1/datasets/{name}", "/v1/drafts", "/v1/drafts/{name}"),
         "POST /v1/drafts",
+        "PUT /v1/drafts/{name}",
         "DELETE /v1/drafts/{name}",
     ),
     Content.SIGNING: (
@@ -74,6 +75,7 @@ ROUTES: Final[Mapping[Content, tuple[str, ...]]] = {
         "POST /v1/releases",
         "POST /studies/{name}",
         "POST /v1/drafts/{name}/check",
+        "POST /v1/drafts/{name}/return",
         "POST /v1/studies",
         "POST /v1/studies/{name}/check",
         "POST /v1/studies/{name}/approval",

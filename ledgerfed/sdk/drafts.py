@@ -1,6 +1,9 @@
 """A researcher's drafts of studies, which wait at the site until its custodian signs or discards them.
 
-A draft is checked without any row being read: a refusal could quote a patient's value.
+Rules:
+- a draft is checked without any row being read: a refusal could quote a patient's value;
+- one that a custodian has returned waits for its author, and cannot be signed until it is saved again;
+- a field that release 0.2.0 lacks is stored and hashed only if it is set, so its drafts keep their digests.
 
 Internal: it may change in any release.
 """
@@ -37,6 +40,7 @@ TASKS: Final = (STATISTICS, RISK, FORECAST)
 """The tasks that run no code of a member's, so that a browser may propose and approve them."""
 ROLES_OF_COLUMNS: Final = ("target", "time", "series")
 MOST_DRAFTS: Final = 200
+_LATER_FIELDS: Final = ("event", "returned", "times_returned")
 _SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 
 
@@ -66,11 +70,25 @@ def offered_settings(task: str) -> dict[str, Setting]:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Return:
+    """The `comment` with which a `person` has returned a draft at a Unix `time`."""
+
+    comment: str
+    person: str
+    time: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class SavedDraft:
     """The arguments of `Consortium.propose` as an `author` has drafted them at a Unix `time`.
 
-    `plan` is the TOML of a statistics plan. `settings` are a task's declared ones, and ROLES_OF_COLUMNS.
-    The `revision` tells a draft that was changed and put back from the first; release 0.2.0 has stored none.
+    Attributes:
+        plan: the TOML of a statistics plan.
+        settings: a task's declared ones, and ROLES_OF_COLUMNS.
+        event: the level of a risk study's target that is the event; empty if the target says that itself.
+        revision: tells a draft that was changed and put back from the first; release 0.2.0 has stored none.
+        returned: why it waits for its author; None while it waits for a custodian.
+        times_returned: how often that has happened.
     """
 
     name: str
@@ -79,6 +97,7 @@ class SavedDraft:
     task: str
     plan: str = ""
     settings: Mapping[str, Any] = field(default_factory=dict)
+    event: str = ""
     predecessor: str | None = None
     invite: Sequence[str] = ()
     least: int | None = None
@@ -86,6 +105,8 @@ class SavedDraft:
     author: str = ""
     time: int = 0
     revision: str = field(default_factory=lambda: secrets.token_hex(16))
+    returned: Return | None = None
+    times_returned: int = 0
 
     @property
     def digest(self) -> str:
@@ -96,9 +117,13 @@ class SavedDraft:
     @property
     def content(self) -> str:
         """What is drafted, whenever it was, as JSON."""
-        document = asdict(replace(self, time=0))
+        document = replace(self, time=0, returned=None, times_returned=0).document()
         del document["revision"]
         return json.dumps(document, sort_keys=True)
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object that is stored."""
+        return {key: value for key, value in asdict(self).items() if value or key not in _LATER_FIELDS}
 
     def require_digest(self, digest: str) -> None:
         """Raise ConflictError unless this is the revision that somebody has read."""
@@ -113,6 +138,8 @@ class SavedDraft:
             raise FieldError("a study needs a purpose: what it is to find out", "purpose")
         if self.data not in SiteData.all(home):
             raise FieldError(f"there is no data set {self.data!r:.80}; choose one of this site's", "data")
+        if self.event and (self.task != RISK or not self.settings.get("target")):
+            raise FieldError("an event is a level of a risk study's target; name the target too", "event")
         earlier = self._earlier(home)
         offer = Offer(name=self.name, purpose=self.purpose, days=self.days)
         for name, changes in {
@@ -139,7 +166,13 @@ class SavedDraft:
 
     @contextmanager
     def keywords(self) -> Iterator[dict[str, Any]]:
-        """Yield the keywords of `Consortium.propose` and `draft`, but for the data set's."""
+        """Yield the keywords of `Consortium.propose` and `draft`, but for the data set's.
+
+        Raises:
+            ConflictError: the draft was returned.
+        """
+        if self.returned is not None:
+            raise ConflictError("the draft was returned to its author, who must send it again first")
         roles = {name: self.settings[name] for name in ROLES_OF_COLUMNS if name in self.settings}
         given = {key: getattr(self, key) for key in ("task", "predecessor", "invite", "least", "days")}
         with TemporaryDirectory() as scratch:
@@ -186,35 +219,64 @@ class Drafts:
             raise NotFoundError(f"there is no draft {name!r:.80}; it may have been signed or discarded")
         return self._read(path)
 
-    def save(self, draft: SavedDraft) -> SavedDraft:
+    def save(self, draft: SavedDraft, replaces: SavedDraft | None = None) -> SavedDraft:
         """Check, keep and return a draft, in place of its author's earlier one unless that says the same.
+
+        A draft that it `replaces` may have another name; it then takes the place of no further one.
 
         Raises:
             FieldError: it cannot be proposed. ConflictError: there are too many.
         """
-        for name, value in asdict(draft).items():
-            if surrogate := _SURROGATE.search(json.dumps(value, ensure_ascii=False)):
-                raise FieldError(f"{surrogate[0]!a} is half of a character; remove it", name)
+        _require_whole_characters(asdict(draft))
         draft.wanted(self._home)
-        others = {one.name: one for one in self.all()}
-        if draft.name in others and others[draft.name].content == draft.content:
-            return others[draft.name]
-        if others.pop(draft.name, draft).author != draft.author:
-            raise FieldError(f"somebody else has drafted {draft.name!r}; choose another name", "name")
+        others = {other.name: other for other in self.all()}
+        earlier = others.pop((replaces or draft).name, None)
+        if draft.name in others:
+            raise FieldError(f"there is a draft {draft.name!r} already; choose another name", "name")
+        if earlier is not None:
+            if earlier.content == draft.content and earlier.returned is None:
+                return earlier
+            if earlier.author != draft.author:
+                raise FieldError(f"somebody else has drafted {draft.name!r}; choose another name", "name")
+            draft = replace(draft, times_returned=earlier.times_returned)
         if len(others) >= MOST_DRAFTS:
             raise ConflictError(f"{MOST_DRAFTS} drafts wait at this site; ask a custodian to discard some")
-        self._folder.mkdir(exist_ok=True)
-        write_whole(self._folder / f"{draft.name}.json", json.dumps(asdict(draft)).encode(), private=True)
+        self._write(draft)
+        if earlier is not None and earlier.name != draft.name:
+            self.discard(earlier.name)
+        return draft
+
+    def give_back(self, draft: SavedDraft, returned: Return) -> SavedDraft:
+        """Keep and return a draft as one that waits for its author; FieldError: there is no comment."""
+        _require_whole_characters(asdict(returned))
+        if not returned.comment.strip():
+            raise FieldError("say what the author is to change", "comment")
+        revision, times = secrets.token_hex(16), draft.times_returned + 1
+        draft = replace(draft, returned=returned, times_returned=times, revision=revision)
+        self._write(draft)
         return draft
 
     def discard(self, name: str) -> None:
         """Delete a draft; NotFoundError: there is none of this name."""
         (self._folder / f"{self.named(name).name}.json").unlink(missing_ok=True)
 
+    def _write(self, draft: SavedDraft) -> None:
+        self._folder.mkdir(exist_ok=True)
+        write_whole(self._folder / f"{draft.name}.json", json.dumps(draft.document()).encode(), private=True)
+
     def _read(self, path: Path) -> SavedDraft:
         try:
             # Release 0.2.0 has saved halves of characters, which no answer can hold.
             text = json.dumps(json.loads(path.read_bytes()), ensure_ascii=False)
-            return SavedDraft(**{"revision": "", **json.loads(_SURROGATE.sub("\ufffd", text))})
+            document = {"revision": "", **json.loads(_SURROGATE.sub("\ufffd", text))}
+            if "returned" in document:
+                document["returned"] = Return(**document["returned"])
+            return SavedDraft(**document)
         except (OSError, ValueError, TypeError) as error:
             raise StoreError(f"the draft {DRAFTS}/{path.name} cannot be read; IT can delete it") from error
+
+
+def _require_whole_characters(fields: Mapping[str, Any]) -> None:
+    for name, value in fields.items():
+        if surrogate := _SURROGATE.search(json.dumps(value, ensure_ascii=False)):
+            raise FieldError(f"{surrogate[0]!a} is half of a character; remove it", name)

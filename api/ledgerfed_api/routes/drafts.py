@@ -43,7 +43,19 @@ def list_drafts(drafts: DraftsOf, desk: DeskOf, asked: WholeAsked) -> schemas.Dr
 @of_researchers.post("/drafts", summary="Draft a study")
 def save_draft(drafts: DraftsOf, draft: schemas.NewDraft) -> schemas.DraftItem:
     """For researchers. It replaces their own draft of that name; nothing is signed, and no row is read."""
-    return drafts.describe(drafts.save(draft))
+    return drafts.describe(drafts.save(drafts.draft_of(draft)))
+
+
+@of_researchers.put("/drafts/{name}", summary="Edit a draft")
+def edit_draft(drafts: DraftsOf, name: Name, draft: schemas.EditedDraft) -> schemas.DraftItem:
+    """For its author, or a custodian. It keeps its author, and a returned one waits for a custodian again."""
+    return drafts.describe(drafts.edit(name, draft.digest, drafts.draft_of(draft)))
+
+
+@of_custodians.post("/drafts/{name}/return", summary="Return a draft with a comment")
+def return_draft(drafts: DraftsOf, name: Name, why: schemas.DraftReturn) -> schemas.DraftItem:
+    """For custodians. It cannot be signed until it is sent again."""
+    return drafts.describe(drafts.give_back(name, why))
 
 
 @of_researchers.get("/drafts/{name}", summary="One draft")

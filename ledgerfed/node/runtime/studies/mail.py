@@ -2,7 +2,7 @@
 
 Rules:
 - a mail goes out once for each event: a draft or a proposal waits for an answer, its deadline is near, a
-  study is held up, or it is finished;
+  study is held up, or it is finished. A returned draft waits for no custodian until it is sent again;
 - it has the study's name and a link, and no figure. Whatever has happened before the first look is old news,
   unless it still waits for the site;
 - mail that fails is tried again for those whom it has not reached, and is a concern until the server takes
@@ -14,6 +14,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import json
 import logging
 import threading
 import time
@@ -124,10 +125,26 @@ def _keep_sending(home: Path, setup: SiteSetup, over: threading.Event) -> None:
             pause = RETRY_SECONDS
 
 
+def _subject_of_draft(path: Path) -> str | None:
+    """Return what a custodian is told of a draft; nothing while it waits for its author, or is gone."""
+    try:
+        draft = dict(json.loads(path.read_bytes()))
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, TypeError):
+        return f"The draft {path.stem} cannot be read"
+    if "returned" in draft:
+        return None
+    if times := draft.get("times_returned"):
+        return f"The draft {path.stem} was sent again after return {times}, and waits for a custodian"
+    return f"The draft {path.stem} waits for a custodian"
+
+
 def _news(home: Path, waiting: dict[str, float], now: float) -> Iterator[tuple[str, str]]:
     """Yield the subject of each mail that is due, with the path of its page."""
     for draft in (home / DRAFTS).glob("*.json"):
-        yield f"The draft {draft.stem} waits for a custodian", f"/drafts/{quote(draft.stem)}"
+        if subject := _subject_of_draft(draft):
+            yield subject, f"/drafts/{quote(draft.stem)}"
     for study in study_overview(home):
         news: list[str] = []
         is_member = study.part is Part.MEMBER and not study.has_ended
