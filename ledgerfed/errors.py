@@ -100,13 +100,17 @@ def _quoted(piece: str) -> str:
 
 
 class LedgerFedError(Exception):
-    """Root of all deliberate errors. `code` names the problem for machines (RFC 9457 type suffix)."""
+    """Root of all deliberate errors. `code` names the problem for machines (RFC 9457 type suffix).
+
+    `plain` says it to a site's people, without a path, a command or a setting's key; it may be empty.
+    """
 
     code: ClassVar[str] = "error"
     exit_code: ClassVar[int] = 1
 
-    def __init__(self, *args: object) -> None:
+    def __init__(self, *args: object, plain: str = "") -> None:
         super().__init__(*(without_secrets(arg) if isinstance(arg, str) else arg for arg in args))
+        self.plain = without_secrets(plain)
 
 
 class InvalidValueError(LedgerFedError, ValueError):

@@ -19,6 +19,7 @@ from typing import Final
 from fastapi import Request
 from starlette.types import Scope
 
+from ledgerfed.display.wording import plain_of
 from ledgerfed.errors import NotFoundError
 from ledgerfed.store.keyless_signing import is_signing_keyless
 from ledgerfed.store.privacy import is_private
@@ -72,7 +73,7 @@ def require_right(request: Request, content: Content) -> None:
             f"this node has no site.toml, so only the member gets {content.value}; sign in with the link of "
             "`ledgerfed key link`"
         )
-    raise ForbiddenError(who_gets(content))
+    raise ForbiddenError(who_gets(content), plain=plain_of(who_gets(content)))
 
 
 def require_home(request: Request, what: str = "forecasts") -> None:  # noqa: ARG001 (a release had it)

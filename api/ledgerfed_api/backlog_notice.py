@@ -13,6 +13,7 @@ from typing import Final
 from starlette.concurrency import run_in_threadpool
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.node.runtime.storage.backlog import read_backlog
@@ -46,7 +47,7 @@ def backlog_concern(directory: Path) -> Concern | None:
         return None
     if abs(time.time() - backlog.since) < FETCH_SECONDS:
         return None
-    return Concern("backlog", backlog.fact, backlog.advice)
+    return Concern("backlog", Wording(backlog.fact, backlog.fact), Wording(backlog.advice, backlog.advice))
 
 
 class BacklogNotice:

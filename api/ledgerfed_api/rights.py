@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from enum import Enum, StrEnum
 from typing import Final
 
+from ledgerfed.display.wording import Wording, compose, join
+
 
 class Holder(StrEnum):
     """A column of the table: a role, or what a reader's key was issued for besides."""
@@ -94,9 +96,9 @@ EXACT_IN_STATISTICS: Final = (Content.MODELS, Content.UPDATES)
 def who_gets(content: Content) -> str:
     """Return whom a kind of content is for, as a refusal says it."""
     holders = (
-        f"a key from `ledgerfed key reader NAME {holder}`"
+        Wording(f"a key from `ledgerfed key reader NAME {holder}`")
         if holder in (Holder.SERVICE, Holder.EXACT)
         else f"the role {holder}"
         for holder in RIGHTS[content].holders
     )
-    return f"for {content.value}, you need {' or '.join(holders)}; ask your site's IT"
+    return compose("for {}, you need {}; ask your site's IT", content.value, join(" or ", holders))

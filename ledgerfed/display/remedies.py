@@ -8,6 +8,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from ledgerfed.display.wording import Wording
+
 OF_RESULTS: Final = ("results", "predict", "model", "models", "forecast", "accuracy")
 """Without `--study` these mean the root study, or else the only one."""
 OF_RULES: Final = (
@@ -28,6 +30,8 @@ def in_study(text: str, study: str) -> str:
 
     A command stands in backticks, or goes on to the end of the text.
     """
+    if isinstance(text, Wording):
+        return Wording(in_study(str(text), study), text.plain, is_for_it=text.is_for_it)
     option = f" --study {study}"
     text = _BARE.sub(lambda found: found[0] + option * (not _HAS_A_PLACE.search(text, found.end())), text)
     return _QUOTED.sub(lambda found: found[0] + option * (not _HAS_A_PLACE.search(found[0])), text)

@@ -17,7 +17,6 @@ from fastapi.responses import Response
 from fastapi.routing import APIRoute
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 
-from ledgerfed.display.text import on_page
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.runtime.health.concerns import Concern
 from ledgerfed.store.study_folders import is_study, study_name
@@ -29,6 +28,7 @@ from ledgerfed_api.demo_federations import TOP
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.showcase import demo_bar, showcase_of
+from ledgerfed_api.pages.site_wording import add_wording, problem_wording
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
 from ledgerfed_api.studies import held_in_words
@@ -101,7 +101,7 @@ def rendered(
     # The one tells of a damaged showcase, and the other may be about another of the demo's federations.
     if frame["contract"] and template not in ("problem.html", "study.html"):
         around |= showcase_of(directory, with_forecasts=template == "overview.html")
-    body = _templates().get_template(template).render({**frame, **around, **context}).encode()
+    body = _templates(request).get_template(template).render({**frame, **around, **context}).encode()
     return _small(request, body, "text/html")
 
 
@@ -109,7 +109,7 @@ def sign_in_page(request: Request, target: str, refusal: str = "") -> Response:
     """Return the page of a sign-in, which leads to `target`; strangers get it, so it has no frame."""
     context = {"top": top_of(request.scope), "setup": request.app.state.setup, "target": target}
     name = person_of(request).name if context["setup"] and not refusal else None
-    body = _templates().get_template("sign_in.html").render(context, refusal=refusal, name=name)
+    body = _templates(request).get_template("sign_in.html").render(context, refusal=refusal, name=name)
     page = _small(request, body.encode(), "text/html")
     page.headers["Cache-Control"] = "no-store"
     return page
@@ -118,7 +118,8 @@ def sign_in_page(request: Request, target: str, refusal: str = "") -> Response:
 def banner(request: Request, desk: Desk, *, of_node: bool = False) -> Response:
     """Return what stands above every page."""
     concerns = banner_concerns(request, desk, of_node=of_node)
-    body = _templates().get_template("banner.html").render(concerns=concerns).encode()
+    reader = {"has_people": request.app.state.setup is not None, "at_home": person_of(request).sees_own}
+    body = _templates(request).get_template("banner.html").render(reader, concerns=concerns).encode()
     return _small(request, body, "text/html")
 
 
@@ -168,7 +169,7 @@ def _problem_page(request: Request, error: LedgerFedError) -> Response:
     if not is_of_a_study and may_read(request, desk.settings.workspace):
         with suppress(LedgerFedError), desk.newest() as view:  # may be the error
             frame = Page(view).frame()
-    answer = rendered(request, frame, "problem.html", {"title": kind.title, "detail": str(error)})
+    answer = rendered(request, frame, "problem.html", {"title": kind.title, "detail": problem_wording(error)})
     answer.status_code = kind.status
     return answer
 
@@ -188,17 +189,21 @@ def _small(request: Request, body: bytes, kind: str, pack: Callable[[bytes], byt
     return Response(body, media_type=kind, headers=headers)
 
 
+def _templates(request: Request) -> Environment:
+    return _load_templates(is_at_site=request.app.state.setup is not None)
+
+
 @cache
-def _templates() -> Environment:
+def _load_templates(*, is_at_site: bool) -> Environment:
     loader = PackageLoader("ledgerfed_api.pages")
-    return Environment(
+    templates = Environment(
         loader=loader,
         autoescape=select_autoescape(),
-        finalize=on_page,
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
     )
+    return add_wording(templates, is_at_site=is_at_site)
 
 
 @cache

@@ -15,6 +15,7 @@ from shutil import disk_usage
 from typing import Any, Final
 
 from ledgerfed.display.remedies import in_study
+from ledgerfed.display.wording import Wording, join
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.membership.consent import open_offers
@@ -207,7 +208,9 @@ def _of_study(
     way_out = "" if wait is None or wait.awaits is Awaits.SITE else f"{way_out_in_words(wait)}."
     if way_out:
         found = tuple(
-            replace(one, remedy=f"{one.remedy} {way_out}") if one.stops and one.kind in _OF_OTHERS else one
+            replace(one, remedy=_add_for_it(one.remedy, way_out))
+            if one.stops and one.kind in _OF_OTHERS
+            else one
             for one in found
         )
     if condition.state is StudyState.FAILED:
@@ -224,6 +227,13 @@ def _of_study(
     return tuple(
         replace(one, what=in_study(one.what, name), remedy=in_study(one.remedy, name)) for one in found
     )
+
+
+def _add_for_it(remedy: str, command: str) -> str:
+    """Return a remedy with a further sentence, which its plain form lacks."""
+    if isinstance(remedy, Wording):
+        return join(" ", [remedy, Wording(command, is_for_it=True)])
+    return f"{remedy} {command}"
 
 
 def _wait_of(folder: Path) -> Wait | None:
@@ -480,8 +490,11 @@ def _held_up(roster: RosterSummary | None, away: frozenset[int], name: Names) ->
         yield Concern(
             TOO_FEW_UPDATES,
             f"The plan is halted: {listed(roster.halted_by, name)} left without having agreed to a restart.",
-            "The results so far stay. The same sums over the others would show the leaver's figures, so none "
-            "follows; a further study needs a new federation.",
+            Wording(
+                "The results so far stay. The same sums over the others would show the leaver's figures, so "
+                "none follows; a further study needs a new federation.",
+                "The results so far stay. Further sums would show the leaver's figures, so none follows.",
+            ),
             stops=True,
             members=tuple(map(name, roster.halted_by)),
         )
@@ -510,7 +523,11 @@ def _too_few(standing: LedgerSummary, away: frozenset[int], name: Names) -> Iter
                     QUORUM_MISSING, f"{said} Not heard: {listed(silent, name)}.", remedy, stops=True
                 )
             else:
-                yield Concern(QUORUM_MISSING, said, "Announce an epoch with another committee.", stops=True)
+                anew = Wording(
+                    "Announce an epoch with another committee.",
+                    "Ask your IT to agree on another committee with the other sites.",
+                )
+                yield Concern(QUORUM_MISSING, said, anew, stops=True)
             return
 
 
