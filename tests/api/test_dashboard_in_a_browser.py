@@ -168,7 +168,8 @@ def test_a_cell_of_the_heat_map_and_a_search_lead_to_a_round(site, browser):
     browser.get(site.url + "/history")
     find(browser, "#heat td.bad a").click()
     until(lambda: text(browser, "h1").startswith("Round 3:"))
-    find(browser, "header input").send_keys(site.chain.now.certified[4].manifest.hex()[:8] + Keys.ENTER)
+    browser.get(site.url + "/search")
+    find(browser, "#search input").send_keys(site.chain.now.certified[4].manifest.hex()[:8] + Keys.ENTER)
     assert find(browser, ".hits a").text == "Manifest of round 5"
     find(browser, ".hits a").click()
     until(lambda: text(browser, "h1").startswith("Round 5:"))

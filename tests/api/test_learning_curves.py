@@ -155,7 +155,7 @@ def test_a_studys_metrics_go_only_to_keys_for_that_study(tmp_path, walk):
         name: admit(sites.home(HERE), name, ReaderScope(frozenset({name}))) for name in ("digits", "other")
     }
     with TestClient(create_app(Settings(workspace=sites.home(HERE))), **AT_HOME) as home:
-        assert "/studies/digits/history#curves" in home.get("/studies/digits").text
+        assert "/studies/digits/history#curves" in home.get("/studies/digits/results").text
         assert "accuracy in each round" in charts(home.get("/studies/digits/overview"))
         for path in ("/metrics", "/studies/digits/metrics"):
             assert gauges(home.get(path, headers=bearer(keys["digits"])))["digits", "North", "fit", "loss"]

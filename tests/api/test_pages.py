@@ -72,7 +72,7 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
     assert "The newest global model: round 4" in text
     assert "1 update was rejected" in text
-    assert "West <b>&</b> Co was rejected: it sent a model that makes the others' predictions worse" in text
+    assert re.search(r"West <b>&</b> Co 0x\w+ rejected sent a model that makes the others' predictions", text)
     assert "North committed to an update that did not arrive in time." in text
     assert "North was rejected" not in text
 
@@ -235,12 +235,12 @@ def test_a_members_forecasts_are_shown_only_on_its_own_machine(served, client, h
     (served.workspace / "member.json").write_text("{}")
     visitor = TestClient(served.client.app, client=(client, 50_000), headers={"host": host})
     assert visitor.get("/forecasts").status_code == visitor.get("/v1/forecasts").status_code == 404
-    assert "My forecasts" not in visitor.get("/").text
+    assert "My forecasts" not in visitor.get("/results").text
     at_home = TestClient(served.client.app, client=("127.0.0.1", 50_000), headers={"host": "localhost:8080"})
     proxied = at_home.get("/forecasts", headers={"x-forwarded-for": "192.0.2.7"})
     assert proxied.status_code == 404
     assert "shown only on the machine" in proxied.json()["detail"]
-    assert "My forecasts" in at_home.get("/").text
+    assert "My forecasts" in at_home.get("/results").text
 
 
 @pytest.mark.threat("D4")

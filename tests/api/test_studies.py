@@ -136,7 +136,7 @@ def test_pages_and_lists_of_a_study_lead_only_to_that_study(site):
         assert site.contract("alpha") not in answer.text
         links = re.findall(r'(?:href|action|data-banner)="(/[^"#]*)', answer.text.replace("&amp;", "&"))
         outside = {link for link in links if not link.startswith(("/studies/beta", "/static/"))}
-        assert outside <= ({"/", "/studies/alpha", "/v1/studies/beta", "/banner?of_node=true"}), path
+        assert outside <= {"/", "/peers", "/studies/alpha", "/v1/studies/beta", "/banner?of_node=true"}, path
         fresh = {*links} - outside - seen - {"/studies/beta/docs"}
         seen |= fresh
         ahead += [link for link in fresh if not link.startswith("/static/")]

@@ -11,7 +11,7 @@ from fastapi import Request
 
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED
-from ledgerfed.audit.result_sections import result_sections
+from ledgerfed.audit.page_reader import PageReader
 from ledgerfed.audit.results.figures import RiskRound
 from ledgerfed.audit.results.network_checks import harm_in_words
 from ledgerfed.audit.risk_sections import network_sections, questions, risk_sections, sum_sections
@@ -44,10 +44,12 @@ from ledgerfed.store.records import RoundRecord, TrailRecord
 from ledgerfed.transport.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.networks import design_of, harm_check, has_weights, training_finish
+from ledgerfed_api.pages.column_labels import reader_of
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.history import MOST, history, reputation_chart, weight_chart
 from ledgerfed_api.pages.learning_curves import LearningCurves, learning_curves
 from ledgerfed_api.pages.peers import peer_graph
+from ledgerfed_api.pages.result_sections import page_sections
 from ledgerfed_api.pages.trail import EVENTS, trail_sections
 from ledgerfed_api.pages.words import (
     NOW,
@@ -82,6 +84,8 @@ ROUNDS: Final = 20
 """How many rounds a list shows at once."""
 LATELY: Final = 32
 """How many rounds the overview's heat map and charts show."""
+FEW_UPDATES: Final = 10
+"""How many of the newest round's updates the overview shows."""
 FEW_METRICS: Final = 4
 MOST_METRICS: Final = 24
 """How many learning curves the overview shows, and the history."""
@@ -143,6 +147,7 @@ class Page:
             "heard": [] if head is None else self._heard(head),
             "next_step": "" if head is None or view.reached is None else next_step(head, view.reached.number),
             "last": last,
+            **self._newest_updates(newest),
             "fitted": newest and self._fitted(newest),
             "opened": newest and sum_as_known(view, newest),
             "members": self._members(),
@@ -150,6 +155,13 @@ class Page:
             "history": history(view, self.name, None, LATELY),
             "curves": self._curves(self._newest_rounds(), FEW_METRICS) if at_home else None,
         }
+
+    def _newest_updates(self, newest: RoundRecord | None) -> Context:
+        """Return the overview's rows of the newest round; of many, first those that were not admitted."""
+        updates = [] if newest is None else updates_of(self.view, newest)
+        if len(updates) > FEW_UPDATES:
+            updates.sort(key=lambda row: (row.verdict != "rejected", row.verdict == "admitted"))
+        return {"updates": updates[:FEW_UPDATES], "further_updates": len(updates[FEW_UPDATES:])}
 
     def history(self, before: int | None, *, at_home: bool = False) -> Context:
         """Return heat map and charts of the rounds below a number, and the links to other rounds."""
@@ -206,13 +218,22 @@ class Page:
             "costs": [] if observe is None else self._costs(found.number, observe),
         }
 
-    def model(self, found: RoundRecord) -> Context:
+    def model(self, found: RoundRecord, request: Request | None = None) -> Context:
         """Return the figures of the risk model that a round left; NotFoundError: the task is another."""
         require_risk(self.view)
         found = fitting_round(self.view, found)
         figures = figures_of(self.view, found)
-        sections = figures and risk_sections(figures, self.name)
-        return {"number": found.number, "sections": sections, "opened": sum_as_known(self.view, found)}
+        reader = PageReader() if request is None else self.reader(request)
+        return {
+            "number": found.number,
+            "reader": reader,
+            "sections": figures and risk_sections(figures, self.name, reader=reader),
+            "opened": sum_as_known(self.view, found),
+        }
+
+    def reader(self, request: Request) -> PageReader:
+        """Return the sender of a request as a reader of the results."""
+        return reader_of(request, self.view.store.directory, self.view.config)
 
     def network(self, found: RoundRecord) -> Context:
         """Return what is trained, and the model that a round left; NotFoundError: the task is another."""
@@ -238,7 +259,9 @@ class Page:
             "study": study,
             "results": results,
             "awaited": awaited(self.view, study),
-            "sections": result_sections(results, lambda stem: f"{path}/{quote(stem)}.csv"),
+            "sections": page_sections(
+                results, self.reader(request), lambda stem: f"{path}/{quote(stem)}.csv"
+            ),
         }
 
     def sums(self, before: int | None) -> Context:

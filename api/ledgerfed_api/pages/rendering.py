@@ -27,6 +27,7 @@ from ledgerfed_api.condition import OF_THE_NODE, concerns_of
 from ledgerfed_api.demo_federations import TOP
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
+from ledgerfed_api.pages.navigation import navigation_of, site_names
 from ledgerfed_api.pages.showcase import demo_bar, showcase_of
 from ledgerfed_api.pages.site_wording import add_wording, problem_wording
 from ledgerfed_api.person import Credential
@@ -79,6 +80,7 @@ def rendered(
     around = {
         "at_home": person.sees_own,
         "signed_in": None if person.credential in (None, Credential.ACCOUNT) else person,
+        "is_account": person.credential is Credential.ACCOUNT,
         "has_session": person.credential is Credential.SESSION,
         "own": person.sees_own and (directory / "member.json").exists(),
         "base": base,
@@ -101,14 +103,17 @@ def rendered(
     # The one tells of a damaged showcase, and the other may be about another of the demo's federations.
     if frame["contract"] and template not in ("problem.html", "study.html"):
         around |= showcase_of(directory, with_forecasts=template == "overview.html")
-    body = _templates(request).get_template(template).render({**frame, **around, **context}).encode()
+    page = {**frame, **around, **context}
+    navigation = navigation_of(request, page)
+    body = _templates(request).get_template(template).render(page, navigation=navigation).encode()
     return _small(request, body, "text/html")
 
 
 def sign_in_page(request: Request, target: str, refusal: str = "") -> Response:
-    """Return the page of a sign-in, which leads to `target`; strangers get it, so it has no frame."""
+    """Return the page of a sign-in, which leads to `target`; strangers get it, so it has no links."""
     context = {"top": top_of(request.scope), "setup": request.app.state.setup, "target": target}
     name = person_of(request).name if context["setup"] and not refusal else None
+    context["site"] = site_names(request.app.state.desk.settings.workspace).member if context["setup"] else ""
     body = _templates(request).get_template("sign_in.html").render(context, refusal=refusal, name=name)
     page = _small(request, body.encode(), "text/html")
     page.headers["Cache-Control"] = "no-store"

@@ -7,40 +7,57 @@ from __future__ import annotations
 
 import os
 import shlex
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import quote
 
 from fastapi import Request
 from fastapi.responses import Response
 
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import StoreError
-from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.studies.waiting import Action, Awaits
+from ledgerfed.node.runtime.health.concerns import (
+    MEMBERS_UNHEARD,
+    NODE_SITS_OUT,
+    QUORUM_MISSING,
+    TERMS_CHANGED,
+)
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.storage.member_record import FILE as MEMBER_FILE
 from ledgerfed.node.runtime.storage.own_checkpoint import kept_checkpoint
 from ledgerfed.node.runtime.studies.brief import brief_of
+from ledgerfed.node.runtime.studies.condition import StudyState
 from ledgerfed.node.runtime.studies.disclosing import disclosure_of, may_load, naming_offer
 from ledgerfed.node.runtime.studies.exposure import Exposures
-from ledgerfed.node.runtime.studies.overview import Part
+from ledgerfed.node.runtime.studies.overview import Part, StudySummary
 from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.node.runtime.studies.wording import for_people, proposed_in_words
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.store.study_folders import consortium_home, is_study
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.store.study_folders import consortium_home, is_study, study_name
 from ledgerfed_api.access import may_get_report, may_read, person_of
 from ledgerfed_api.below_path import top_of
 from ledgerfed_api.pages.answering import may_answer
 from ledgerfed_api.pages.frame import frame_of
+from ledgerfed_api.pages.navigation import Tab
+from ledgerfed_api.pages.progress import progress_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
 from ledgerfed_api.pages.validation import validation_context
 from ledgerfed_api.present_studies import study_disclosure, study_events, study_item
 from ledgerfed_api.problems import KeyRequiredError
-from ledgerfed_api.study_directory import STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
+from ledgerfed_api.study_directory import BROKEN, STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
 from ledgerfed_api.study_schemas import StudyEvent
-from ledgerfed_api.view import Desk
+from ledgerfed_api.view import Desk, View
 
 _USUAL_DIRECTORY: Final = "ledgerfed-node"
 _GOOD: Final = ("running", "finished")
 _PENDING: Final = ("proposed", "starting", "stopped", "leaving")
+_TOLD_BY_A_WAIT: Final = (QUORUM_MISSING, MEMBERS_UNHEARD, NODE_SITS_OUT, TERMS_CHANGED)
+"""At a site with people, a waiting study's headline and buttons stand for these concerns."""
+_NEEDING_A_SUCCESSOR: Final = (Stage.CLOSED, StudyState.PAUSED, StudyState.LEFT)
 
 
 def studies_page(request: Request, desk: Desk) -> Response:
@@ -48,7 +65,6 @@ def studies_page(request: Request, desk: Desk) -> Response:
     studies: StudyDirectory = request.app.state.studies
     home, frame = desk.settings.workspace, frame_of(None, "")
     cards = [_card(request, study) for study in studies.readable(request)]
-    is_stranger = person_of(request).scope is None
     members: list[str] = []
     if may_read(request, home):
         file = require_founded(home)
@@ -56,10 +72,11 @@ def studies_page(request: Request, desk: Desk) -> Response:
         frame = whole if whole["consortium"] else frame | {"federation": whole["federation"]}
     context = {
         "cards": cards[::-1],
-        "waiting": [card for card in cards if card["item"].waits],
+        "waiting": [card for card in cards if card["is_due"]],
         "members": members,
         "drafts": _drafts(request),
-        "is_stranger": is_stranger,
+        "unconfirmed": _unconfirmed_data(request),
+        "is_stranger": person_of(request).scope is None,
         "proposing": _command("ledgerfed study propose NAME TABLE --purpose TEXT", request, home),
     }
     return rendered(request, frame, "studies.html", _of_the_node(request, desk, frame) | context)
@@ -72,45 +89,43 @@ def keyed_studies_page(request: Request, desk: Desk) -> Response:
     return studies_page(request, desk)
 
 
-def study_page(request: Request, desk: Desk, name: str) -> Response:
-    """Return a study's page, with the links to its other pages if this site is in it."""
+def study_page(request: Request, desk: Desk, name: str, tab: Tab = Tab.PROGRESS) -> Response:
+    """Return a study's Progress tab, or another `tab` of a study that has no rounds at this site."""
     studies: StudyDirectory = request.app.state.studies
-    study = studies.named(request, name)
-    card, before, record = _card(request, study), study.summary.predecessor, study.record
+    study, person = studies.named(request, name), person_of(request)
+    card, record = _card(request, study, _output_states(request, study)), study.record
     frame = frame_of(study.config, (study.config and study.summary.contract) or "") | {"federation": name}
-    earlier = (
-        next((one for one in studies.readable(request) if one.summary.name == before), None)
-        if before
-        else None
-    )
+    pages = {other.summary.name: other.page for other in studies.readable(request)}
+    is_proposal = record is not None and record.start is None
     context = {
         **_of_the_node(request, desk, frame),
-        **_hashes(request, study),
+        "tab": tab if study.base is None else Tab.PROGRESS,
         "card": card,
-        "signed": study_events(study.record, studies.names_by_address()),
-        "disclosure": study_disclosure(study.record),
-        "brief": brief_of(record, at_home=person_of(request).is_member)
-        if record and record.start is None
-        else {},
+        "signed": study_events(record, studies.names_by_address()),
+        "disclosure": study_disclosure(record),
+        "brief": brief_of(record, at_home=person.is_member) if record and is_proposal else {},
         "settings": for_people(proposed_in_words(record, loads=may_load(record, None)))
-        if record and (person_of(request).sees_own or person_of(request).may_draft)
+        if record and (person.sees_own or person.may_draft)
         else {},
         "may_answer": may_answer(request),
-        "is_weakened": bool(record and record.start is None and disclosure_of(record).weakened),
+        "is_weakened": bool(record and is_proposal and disclosure_of(record).weakened),
+        "review": None,
+        "draft": None,
+        "form": None,
         **_custodians_forms(request, study),
         **validation_context(request, study),
+        "new_drafts": _new_drafts(request, study.summary),
         "signing_in": request.app.state.answer
         and _command("ledgerfed key link", request, desk.settings.workspace),
-        "predecessor_page": earlier and earlier.page,
+        "predecessor_page": pages.get(study.summary.predecessor or ""),
         "reports": may_get_report(request) and request.app.state.report is not None,
         "study_page": study.page,
-        "study_shown": True,
         "base": study.base or study.top,
         "overview": f"{study.base}/overview",
-        "own": card["own"],
+        "own": person.sees_own and (study.summary.folder / MEMBER_FILE).exists(),
         "reads_all_pages": study.base is not None,
     }
-    return rendered(request, frame, "review.html" if "review" in context else "study.html", context)
+    return rendered(request, frame, "study.html", context)
 
 
 def _drafts(request: Request) -> list[Any]:
@@ -122,18 +137,66 @@ def _drafts(request: Request) -> list[Any]:
     return Drafts(consortium_home(request.app.state.desk.settings.workspace)).all()
 
 
+def _unconfirmed_data(request: Request) -> list[str]:
+    """Return, for a site's custodian, the data sets without a codebook that is confirmed and can be read."""
+    if request.app.state.setup is None or not person_of(request).may_sign:
+        return []
+    from ledgerfed.sdk.datasets import SiteData
+
+    unconfirmed = []
+    for name, data in SiteData.all(consortium_home(request.app.state.desk.settings.workspace)).items():
+        try:
+            is_confirmed = data.codebook() is not None
+        except StoreError:  # the data set's page says why
+            is_confirmed = False
+        if not is_confirmed:
+            unconfirmed.append(name)
+    return unconfirmed
+
+
+def _output_states(request: Request, study: ListedStudy) -> list[str]:
+    """Return the state of each of a study's results that needs a custodian's check."""
+    summary = study.summary
+    if request.app.state.setup is None or summary.task != STATISTICS or not summary.last_round:
+        return []
+    from ledgerfed.sdk.outputs import site_outputs
+
+    try:
+        return [output.state for output in site_outputs(summary.folder) if output.study == summary.name]
+    except StoreError:  # nothing is released then, and the page of outputs says why
+        return ["waiting"]
+
+
+def _new_drafts(request: Request, study: StudySummary) -> dict[str, str]:
+    """Return, by label, the address of each form that makes a draft from a study."""
+    if request.app.state.setup is None or not person_of(request).may_draft or study.is_root:
+        return {}
+    from ledgerfed.sdk.drafts import TASKS
+
+    if study.task not in TASKS:
+        return {}
+    form, name, links = f"{top_of(request.scope)}/propose", quote(study.name, safe=""), {}
+    is_stuck = study.wait is not None and study.wait.action is Action.CLOSE
+    is_over_here = study.state in _NEEDING_A_SUCCESSOR or study.part in (Part.DECLINED, Part.MISSED)
+    if study.state == StudyState.FINISHED:
+        links["Extend this study"] = f"{form}?predecessor={name}"
+    elif study.contract is not None and (is_stuck or is_over_here):
+        links["Draft a successor"] = f"{form}?predecessor={name}"
+    return links | {"Copy as a new draft": f"{form}?copy={name}"}
+
+
 def _custodians_forms(request: Request, study: ListedStudy) -> dict[str, Any]:
-    """Return the `review` of a custodian at a site with people, or else the `form` of the next steps."""
+    """Return the `review` of a custodian at a site with people, or else the `form` of its other answers."""
     if study.record is None or not may_answer(request):
-        return {"form": None}
+        return {}
     if request.app.state.setup is None:
-        return {"form": None, **(_choices(study.record) if study.summary.part is Part.ASKED else {})}
-    from ledgerfed_api.pages.answer_form import answer_form
+        return _choices(study.record) if study.summary.part is Part.ASKED else {}
+    from ledgerfed_api.pages.answer_form import other_answers
     from ledgerfed_api.pages.review import approval_review
 
     if (review := approval_review(request, study.summary, study.record)) is not None:
-        return {"review": review, "draft": None}
-    return {"form": answer_form(study.summary, study.record)}
+        return {"review": review}
+    return {"form": other_answers(study.summary, study.record)}
 
 
 def _choices(record: StudyRecord) -> dict[str, Any]:
@@ -149,16 +212,14 @@ def _choices(record: StudyRecord) -> dict[str, Any]:
     }
 
 
-def _hashes(request: Request, study: ListedStudy) -> dict[str, Any]:
-    """Return the two hashes of a study that has rounds here, and the command for those of any round."""
-    if study.base is None:
-        return {"hashes": {}, "hashing": ""}
-    folder = study.summary.folder
-    kept = kept_checkpoint(folder, require_founded(folder).federation)
-    words = f"ledgerfed audit hashes --study {shlex.quote(study.summary.name)} --round N"
+def confirming_hashes(request: Request, view: View) -> dict[str, Any]:
+    """Return the two hashes of the served study's newest round, and the command for those of any round."""
+    folder = view.store.directory
+    kept = kept_checkpoint(folder, view.record.federation)
+    option = f" --study {shlex.quote(study_name(folder))}" if is_study(folder) else ""
     return {
         "hashes": {} if kept is None else kept.labelled(),
-        "hashing": _command(words, request, consortium_home(folder)),
+        "hashing": _command(f"ledgerfed audit hashes{option} --round N", request, consortium_home(folder)),
     }
 
 
@@ -179,44 +240,40 @@ def _of_the_node(request: Request, desk: Desk, frame: dict[str, Any]) -> dict[st
     return {"concerns": concerns, "banner": f"{top_of(request.scope)}/banner?of_node=true", "stream": ""}
 
 
-def _card(request: Request, study: ListedStudy) -> dict[str, Any]:
+def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> dict[str, Any]:
+    """Return what the list and the study's own page show of a study; `outputs` are `progress_of`'s."""
     summary, item = study.summary, study_item(study)
-    home, own = (
-        consortium_home(summary.folder),
-        person_of(request).sees_own and (summary.folder / MEMBER_FILE).exists(),
-    )
+    home, ways, concerns = consortium_home(summary.folder), None, [*study.concerns]
+    if request.app.state.setup is not None:
+        from ledgerfed_api.pages.answer_form import ways_on  # only a site with people loads the SDK
+
+        ways = ways_on(summary, study.record)
+        told = _TOLD_BY_A_WAIT if summary.wait is not None else ()
+        concerns = [concern for concern in concerns if concern.kind not in told]
     replies = ("approve {} TABLE", "decline {} --reason TEXT") if summary.part is Part.ASKED else ()
     tone = "good" if summary.state in _GOOD else "wait" if summary.state in _PENDING else "none"
-    results = _result_pages(study, own=own, at_home=person_of(request).sees_own)
+    is_asked = summary.part is Part.ASKED and bool(item.waits)
+    has_results = study.base is not None and summary.state == StudyState.FINISHED
     return {
         "item": item,
-        "opens": results[0][0] if results and summary.state == "finished" else item.links.page,
-        "own": own,
+        "opens": f"{study.base}/results" if has_results else item.links.page,
         "tone": "bad" if study.is_held_up else tone,
-        "concerns": study.concerns,
+        "progress": progress_of(summary, outputs),
+        "reason_for_it": _reason_for_it(summary),
+        "ways": ways,
+        "is_due": bool(item.waits) if ways is None else is_asked or ways.is_due,
+        "concerns": concerns,
         "command": item.waits and _command(item.waits, request, home),
         "replies": [
-            _command(f"ledgerfed study {one.format(summary.name)}", request, home) for one in replies
+            _command(f"ledgerfed study {reply.format(summary.name)}", request, home) for reply in replies
         ],
-        "results": results,
     }
 
 
-def _result_pages(study: ListedStudy, *, own: bool, at_home: bool = False) -> list[tuple[str, str]]:
-    """Return path and label of the pages with a study's results; `own`: the member's predictions, too."""
-    if study.base is None:
-        return []
-    frame = frame_of(study.config, "")
-    pages = (
-        ("/results", "Results", True),
-        ("/risks", "My risk list", own and frame["risk_of"]),
-        ("/forecasts", "My forecasts", own and frame["forecasts"]),
-        ("/history#curves", "My learning curves", at_home and frame["trains"]),
-        ("/model", "Model", frame["risk_of"] or frame["trains"]),
-        ("/overview", "Overview", True),
-        ("/trail", "Audit trail", True),
-    )
-    return [(study.base + path, label) for path, label, is_there in pages if is_there]
+def _reason_for_it(study: StudySummary) -> str:
+    """Return why this site's own files or limits hold a study up, which only its IT can mend."""
+    is_own = study.wait is not None and study.wait.awaits is Awaits.SITE
+    return Wording(study.detail, is_for_it=is_own or study.state in BROKEN)
 
 
 def _command(words: str, request: Request, home: Path) -> str:

@@ -21,11 +21,18 @@ from ledgerfed_api.event_names import event_place
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.forecast_schemas import PARAMETERS, ForecastModels, Forecasts
+from ledgerfed_api.pages.navigation import Tab
 from ledgerfed_api.pages.reference import resources
 from ledgerfed_api.pages.rendering import HEADERS, KINDS, PageRoute, banner, rendered, static_file
 from ledgerfed_api.pages.risks import ranked_list
 from ledgerfed_api.pages.search import Search
-from ledgerfed_api.pages.studies import keyed_studies_page, signed_events, studies_page, study_page
+from ledgerfed_api.pages.studies import (
+    confirming_hashes,
+    keyed_studies_page,
+    signed_events,
+    studies_page,
+    study_page,
+)
 from ledgerfed_api.paging import WholeAsked
 from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.present_forecasts import forecasts_page, models_page
@@ -61,23 +68,33 @@ def show_overview(request: Request, desk: DeskOf) -> Response:
 
 @router.get("/overview", summary="Page: overview", **_PAGE)
 def show_own_overview(request: Request, desk: DeskOf) -> Response:
-    """A finished plan's results; how the federation is, the round under way and the last, and its members."""
+    """The contract, the report and the newest updates; the round under way, the members, a plan's results."""
     with _page(request, desk) as page:
         if page.frame()["consortium"]:
             raise NotFoundError("a consortium has no rounds; each of its studies has an overview")
         context = page.overview(at_home=person_of(request).sees_own)
+        context["reports"] = _writes_reports(request) is not None
         if context["study"] is not None and context["study"].state == "finished":
             context["sections"] = page.results(request)["sections"]
         return _rendered(request, page, "overview.html", context)
 
 
 @router.get("/studies/{name:path}", summary="Page: a study", **_PAGE)
-def show_study(request: Request, desk: DeskOf, name: StudyName) -> Response:
-    """Who has proposed and approved what, and when; what leaves the site; and what waits for it.
+def show_study(
+    request: Request,
+    desk: DeskOf,
+    name: StudyName,
+    tab: Annotated[
+        Literal["progress", "results", "audit"], Query(description="Of a study without rounds at this site")
+    ] = "progress",
+) -> Response:
+    """Its steps and for whom they wait; who has answered; and what leaves the site.
 
     If this site is in the study, all other pages and resources are below this path.
     """
-    return study_page(request, desk, name.removesuffix("/")) if name else keyed_studies_page(request, desk)
+    if not name:
+        return keyed_studies_page(request, desk)
+    return study_page(request, desk, name.removesuffix("/"), Tab(tab))
 
 
 @router.get("/history", summary="Page: verdicts, reputation and error over time", **_PAGE)
@@ -168,6 +185,8 @@ def show_trail(
         context = page.trail(kind or None, number, place, node=node, verdict=verdict or None)
         is_narrowed = kind or after or context["filters"]
         context["signed"] = [] if is_narrowed else signed_events(request, desk)
+        has_hashes = not is_narrowed and not page.frame()["consortium"]
+        context |= confirming_hashes(request, page.view) if has_hashes else {"hashes": {}, "hashing": ""}
         context["has_bundle"] = person_of(request).may(
             Content.EXACT if page.view.has_plan else Content.UPDATES
         )
@@ -199,7 +218,8 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
 
     refuse_plug_in_at(desk)
     with _page(request, desk) as page:
-        return _rendered(request, page, "forecasts.html", newest(desk.settings.workspace))
+        context = newest(desk.settings.workspace, page.reader(request))
+        return _rendered(request, page, "forecasts.html", context)
 
 
 @router.get(
@@ -249,7 +269,7 @@ def show_model(
             return _rendered(request, page, "network.html", page.network(page.view.round(of_round)))
         found = page.view.round(of_round)
         validated = {"validations": validations_after(request, page.view, found), "validation_form": None}
-        return _rendered(request, page, "model.html", {**page.model(found), **validated})
+        return _rendered(request, page, "model.html", {**page.model(found, request), **validated})
 
 
 @router.get("/results", summary="Page: the results", **_PAGE)
@@ -279,8 +299,10 @@ def show_risks(
 ) -> Response:
     """The member's own patients or machines, highest risk first; for a custodian, or the node's account."""
     refuse_plug_in_at(desk)
+    with _page(request, desk) as page:
+        reader = page.reader(request)
     context = ranked_list(
-        request.app.state.risks, search.strip(), start, everybody=everybody, of_round=of_round
+        request.app.state.risks, search.strip(), start, everybody=everybody, of_round=of_round, reader=reader
     )
     with _page(request, desk) as page:
         return _rendered(request, page, "risks.html", context)

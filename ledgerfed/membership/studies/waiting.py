@@ -3,7 +3,8 @@
 Rules:
 - every waiting state has a deadline. WAYS_OUT says what follows from it, and docs/how-to/studies.md too;
 - the command is one that the site which asks can run now. Once all sites have run theirs, or the deadline
-  has passed, the study has left the state;
+  has passed, the study has left the state. Its `Action` is also what a page's button does;
+- where the approvers can go on without somebody, the state has that `Remainder` and whose consent it lacks;
 - a proposal that has lapsed waits for nobody, and a further approval revives it;
 - it is all pure: the caller says what the rounds lack, and what time it is.
 
@@ -14,7 +15,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final
 
@@ -43,59 +44,102 @@ class Awaits(StrEnum):
     SITE = "this site"
 
 
+class Action(StrEnum):
+    """What a site can do next for a waiting study."""
+
+    START = "start"
+    INVITE = "invite"
+    CONSENT = "consent to fewer"
+    REMOVE = "remove"
+    CLOSE = "close"
+    SHOW = "show"
+    DIAGNOSE = "diagnose"
+
+
+_COMMANDS: Final = {
+    Action.START: "study start {study}",
+    Action.INVITE: "study invite {study} {member}",
+    Action.CONSENT: "study approve {study} --least {least}",
+    Action.REMOVE: "remove {member} --study {study}",
+    Action.CLOSE: "study close {study}",
+    Action.SHOW: "study show {study}",
+    Action.DIAGNOSE: "status --study {study}",
+}
+
+
 @dataclass(frozen=True, slots=True)
 class WayOut:
-    """The `command` of a waiting state, after `ledgerfed`; what it `does`; what follows `at_deadline`."""
+    """The `action` of a waiting state; what it `does`; what follows `at_deadline`."""
 
-    command: str
+    action: Action
     does: str
-    at_deadline: str
+    at_deadline: str = ""
+
+    @property
+    def command(self) -> str:
+        """The action's command after `ledgerfed`, with fields for `study`, `member` and `least`."""
+        return _COMMANDS[self.action]
 
 
 _LAPSES, _CLOSES = "it lapses", "each site can close it alone"
 WAYS_OUT: Final = {
     Awaits.ANSWERS: WayOut(
-        "study start {study}",
+        Action.START,
         "starts it now with those who have approved",
         "it starts with those who have approved",
     ),
     Awaits.INVITATIONS: WayOut(
-        "study invite {study} {member}",
+        Action.INVITE,
         "accepts that member as a partner",
         "it starts without that member, or lapses",
     ),
     Awaits.FEWER: WayOut(
-        "study approve {study} --least {least}",
+        Action.CONSENT,
         "at each of them lets it go on with {least} members",
         "a proposal lapses, and each site can close a study alone",
     ),
-    Awaits.PARTNERS: WayOut("study invite {study} {member}", "asks one more member", _LAPSES),
-    Awaits.START: WayOut(
-        "study start {study}", "starts it from this site", "the node of another approver starts it"
-    ),
+    Awaits.PARTNERS: WayOut(Action.INVITE, "asks one more member", _LAPSES),
+    Awaits.START: WayOut(Action.START, "starts it from this site", "the node of another approver starts it"),
     Awaits.FIRST_SUM: WayOut(
-        "remove {member} --study {study}",
+        Action.REMOVE,
         "votes to go on without that member",
         "the nodes vote to go on without them, if all approvals allow that",
     ),
-    Awaits.RETURN: WayOut(
-        "study close {study}", "votes to end it; a successor can have other members", _CLOSES
-    ),
-    Awaits.CLOSE: WayOut("study close {study}", "ends it; a successor can have other members", _CLOSES),
-    Awaits.SITE: WayOut("status --study {study}", "gives the cause and its remedy", _CLOSES),
+    Awaits.RETURN: WayOut(Action.CLOSE, "votes to end it; a successor can have other members", _CLOSES),
+    Awaits.CLOSE: WayOut(Action.CLOSE, "ends it; a successor can have other members", _CLOSES),
+    Awaits.SITE: WayOut(Action.DIAGNOSE, "gives the cause and its remedy", _CLOSES),
 }
-SHOW: Final = WayOut("study show {study}", "says what it needs", "")
+SHOW: Final = WayOut(Action.SHOW, "says what it needs")
 """For a site that has not answered, or has no command of the state."""
 CLOSE: Final = WAYS_OUT[Awaits.CLOSE]
 _OF_ANSWERS: Final = (Awaits.ANSWERS, Awaits.INVITATIONS, Awaits.FEWER, Awaits.PARTNERS)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Remainder:
+    """The members with which a waiting study can go on, all by name.
+
+    Attributes:
+        members: those who have approved, or after the start those who can send.
+        without: those whom it would leave out.
+        unconsenting: the members whose approvals hold only for a larger study.
+    """
+
+    members: tuple[str, ...]
+    without: tuple[str, ...]
+    unconsenting: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Wait:
     """A study waits for something of its `awaited` members, by name, `until` a Unix time.
 
-    `command` is this site's next one, and `does` says what it does. It `is_own` turn if the others wait for
-    a document that this site signs.
+    Attributes:
+        action: this site's next one; `member` is whom it invites or removes, if it does.
+        command: that action in a terminal; `does` says what it does.
+        at_deadline: what follows at `until`.
+        is_own: the others wait for a document that this site signs.
+        remainder: with whom the study can go on; None if it cannot do with fewer.
     """
 
     awaits: Awaits
@@ -105,6 +149,9 @@ class Wait:
     does: str
     at_deadline: str
     is_own: bool = False
+    action: Action = Action.SHOW
+    member: str | None = None
+    remainder: Remainder | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -141,11 +188,40 @@ class Waiting:
             if way is None and record.is_hurried and self.own != record.proposal.author:
                 longest = len(record.invited) * _turn_seconds(record)
                 does = f"was run here; this site's node starts it in its turn, within {longest} s"
-                way = WayOut(WAYS_OUT[Awaits.START].command, does, "")
+                way = WayOut(Action.START, does)
             return self._wait(Awaits.START, [record.proposal.author], takeover_time(record, present), way)
         until = deadline if charter is not None else max(deadline, _last_word(record)) + LAPSE_SECONDS
         if now >= until or record.proposal.author not in present:
             return None
+        return replace(self._of_answers(charter, now, until), remainder=self._approvers(charter))
+
+    def of_rounds(self, lack: Lack) -> Wait:
+        """Return what a study that has started waits for."""
+        record, staying = self.record, lack.staying
+        until = max(lack.since, _last_word(record)) + max(
+            DAY, record.proposal.deadline - record.proposal.time
+        )
+        if lack.is_own:
+            return self._wait(Awaits.SITE, [self.own], until)
+        if not lack.may_shrink:
+            return self._wait(Awaits.RETURN if lack.absent else Awaits.CLOSE, lack.absent or staying, until)
+        keen = self._unconsenting(staying)
+        if lack.absent:
+            consent = WayOut(Action.CONSENT, f"is this site's consent to go on with {len(staying)} members")
+            way = consent if self.own in keen else None
+            wait = self._wait(
+                Awaits.FIRST_SUM, lack.absent, until, way, member=lack.absent[0], least=len(staying)
+            )
+        else:
+            way = None if self.own in keen else SHOW
+            wait = self._wait(Awaits.FEWER, keen, until, way, least=len(staying), said=_CLOSES)
+        gone = [member for member in record.founders if member not in staying]
+        return replace(wait, remainder=self._remainder(staying, lack.absent or gone))
+
+    def _of_answers(self, charter: Charter | None, now: int, until: int) -> Wait:
+        """Return what a proposal waits for whose `charter`, if it has one, is not due."""
+        record, present = self.record, self.members.keys()
+        deadline = record.proposal.deadline
         is_founder = charter is not None and self.own in charter.members
         if silent := [one for one in record.silent if one in present]:
             is_final = (
@@ -159,37 +235,38 @@ class Waiting:
             return self._wait(Awaits.INVITATIONS, inviters, until, way, member=guest)
         return self._of_too_few(until)
 
-    def of_rounds(self, lack: Lack) -> Wait:
-        """Return what a study that has started waits for."""
-        record, staying = self.record, lack.staying
-        until = max(lack.since, _last_word(record)) + max(
-            DAY, record.proposal.deadline - record.proposal.time
-        )
-        keen = [one for one in staying if record.fewest(one) > len(staying)]
-        if lack.is_own:
-            return self._wait(Awaits.SITE, [self.own], until)
-        if not lack.may_shrink:
-            return self._wait(Awaits.RETURN if lack.absent else Awaits.CLOSE, lack.absent or staying, until)
-        if not lack.absent:
-            way = None if self.own in keen else SHOW
-            return self._wait(Awaits.FEWER, keen, until, way, least=len(staying), said=_CLOSES)
-        way = WAYS_OUT[Awaits.FEWER] if self.own in keen else None
-        does = f"is this site's consent to go on with {len(staying)} members"
-        way = way and WayOut(way.command, does, "")
-        return self._wait(
-            Awaits.FIRST_SUM, lack.absent, until, way, member=lack.absent[0], least=len(staying)
-        )
-
     def _of_too_few(self, until: int) -> Wait:
         record = self.record
         approvers = [one.answer.author for one in record.approvals(self.members.keys())]
         if len(approvers) >= FEWEST_IN_STUDY:
-            keen = [one for one in approvers if record.fewest(one) > len(approvers)]
+            keen = self._unconsenting(approvers)
             way = None if self.own in keen else SHOW
             return self._wait(Awaits.FEWER, keen, until, way, least=len(approvers), said=_LAPSES)
         others = [one for one in self.members if one not in record.invited]
         way = SHOW if self.own not in approvers else None if others else CLOSE
         return self._wait(Awaits.PARTNERS, approvers, until, way, member=others[0] if others else b"")
+
+    def _approvers(self, charter: Charter | None) -> Remainder | None:
+        """Return with whom a proposal can start now: this site's `charter`, or else all who have approved."""
+        record, present = self.record, self.members.keys()
+        if charter is not None and self.own in charter.members:
+            members = [*charter.members]
+        else:
+            partners = present - record.inviters_awaited(present).keys()
+            members = [approval.answer.author for approval in record.approvals(partners)]
+        if len(members) < FEWEST_IN_STUDY:
+            return None
+        return self._remainder(members, [member for member in record.invited if member not in members])
+
+    def _remainder(self, members: Collection[bytes], without: Iterable[bytes]) -> Remainder:
+        return Remainder(
+            members=self._names(members),
+            without=self._names(without),
+            unconsenting=self._names(self._unconsenting(members)),
+        )
+
+    def _unconsenting(self, members: Collection[bytes]) -> list[bytes]:
+        return [member for member in members if self.record.fewest(member) > len(members)]
 
     def _wait(
         self,
@@ -205,7 +282,8 @@ class Waiting:
         """Return a state with its usual command, or that of another `way`, and what is `said` of its end."""
         usual = WAYS_OUT[awaits]
         way = way or usual
-        values = {"study": self.record.name, "member": shlex.quote(*self._names([member])), "least": least}
+        (name,) = self._names([member])
+        values = {"study": self.record.name, "member": shlex.quote(name), "least": least}
         return Wait(
             awaits=awaits,
             awaited=self._names(awaited),
@@ -214,6 +292,8 @@ class Waiting:
             does=way.does.format(**values),
             at_deadline=said or usual.at_deadline,
             is_own=self.own in awaited and awaits in _OF_ANSWERS,
+            action=way.action,
+            member=name if way.action in (Action.INVITE, Action.REMOVE) else None,
         )
 
     def _names(self, addresses: Iterable[bytes]) -> tuple[str, ...]:

@@ -122,7 +122,7 @@ def test_studies_that_start_later_are_served_by_the_node_and_after_it_has_stoppe
                 assert next(one for one in heard if one.get("kind") == "Certified")["round"] > 1
                 reported = int(command_in("riders.html", "request")[-1])
                 until(lambda: studies.condition(sites, "south", "riders").last_round > reported)
-                check_confirmed(sites, client.get("/studies/line").text)
+                check_confirmed(sites, client.get("/studies/line/trail").text)
                 for name in reversed(NAMES):  # a listener keeps no node running
                     assert sites.nodes[name].end() in (0, 130)
 

@@ -20,7 +20,7 @@ function morph(old, fresh) {
   if (!old.matches("[data-chart]")) morphChildren(old, fresh);
 }
 
-function morphChildren(old, fresh) {
+export function morphChildren(old, fresh) {
   const key = node => node.nodeName + "#" + (node.id ?? "");
   const wanted = [...fresh.childNodes], ids = new Set(wanted.map(key));
   for (const node of [...old.childNodes]) if (!ids.has(key(node))) node.remove();
@@ -90,6 +90,12 @@ function listen() {
   if (document.hidden || !document.body.dataset.events) return;
   stream = new EventSource(document.body.dataset.events);
   stream.addEventListener("ledger", renew);
+}
+
+// On a phone, the link of this page may lie beyond the end of its row.
+for (const link of document.querySelectorAll(".link-row [aria-current]")) {
+  const row = link.parentElement;
+  row.scrollLeft = link.offsetLeft - row.offsetLeft - (row.clientWidth - link.offsetWidth) / 2;
 }
 
 watch();

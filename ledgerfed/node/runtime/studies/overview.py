@@ -20,7 +20,7 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_f
 from ledgerfed.membership.secure_settings import mode_of
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import Stage, StudyRecord
-from ledgerfed.membership.studies.waiting import Awaits, Wait, Waiting
+from ledgerfed.membership.studies.waiting import Action, Awaits, Wait, Waiting
 from ledgerfed.node.runtime.health.standing import read_sight
 from ledgerfed.node.runtime.storage.directory import KEY, require_founded
 from ledgerfed.node.runtime.storage.member_record import remembered
@@ -137,7 +137,7 @@ def study_overview(directory: Path) -> tuple[StudySummary, ...]:
     root = () if file.config.task_name == CONSORTIUM else (_of_root(book.home, file),)
     known = {file.genesis_transcript: file.config.name}
     known |= {record.proposal.hash(): name for name, record in records.items()}
-    own = _own_address(book.home) if records else b""
+    own = own_address(book.home) if records else b""
     damaged = (
         StudySummary(name=name, folder=book.home / STUDIES / name, state=DAMAGED, detail=str(error))
         for name, error in book.damaged.items()
@@ -170,7 +170,8 @@ def clock(moment: int) -> str:
     return datetime.fromtimestamp(min(moment, LAST_TIME), UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
-def _own_address(home: Path) -> bytes:
+def own_address(home: Path) -> bytes:
+    """Return the member's address, without opening its key; ConfigurationError: the key file has none."""
     try:
         return bytes.fromhex(json.loads((home / KEY).read_bytes())["address"])
     except (OSError, ValueError, KeyError, TypeError) as error:
@@ -350,7 +351,7 @@ def _of_proposal(record: StudyRecord, answers: tuple[Reply, ...], wait: Wait | N
     if wait is None:
         anew = f"`ledgerfed study propose NAME --from {record.name}` asks anew"
         return f"{said}, and it could not start in time; {anew}"
-    if wait.awaits is Awaits.ANSWERS and wait.command.startswith("ledgerfed study show"):
+    if wait.awaits is Awaits.ANSWERS and wait.action is Action.SHOW:
         end = record.proposal.deadline if time.time() < record.proposal.deadline else wait.until
         return f"{said}; {awaited_in_words(wait)} until {clock(end)}"
     return f"{said}; {wait_in_words(wait)}"
