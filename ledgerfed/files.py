@@ -163,14 +163,17 @@ def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> d
         ConfigurationError: the file cannot be read, or is no TOML.
     """
     try:
-        data = path.read_bytes()
-        encoding = "utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"
-        return tomllib.loads(revised(data.decode(encoding)))
+        return tomllib.loads(revised(written_text(path.read_bytes())))
     except FileNotFoundError as error:
         raise NotFoundError(f"there is no {path}; {remedy}") from error
     except (OSError, ValueError) as error:
         hints = (f"; {hint}" for begin, hint in _TOML_HINTS.items() if str(error).startswith(begin))
         raise ConfigurationError(f"{path} cannot be read: {error}{next(hints, '')}") from error
+
+
+def written_text(data: bytes, errors: str = "strict") -> str:
+    """Return the text of a file that a person has saved, as UTF-16 or UTF-8; `errors` is `bytes.decode`'s."""
+    return data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", errors)
 
 
 def replace_file(draft: Path, path: Path) -> None:

@@ -28,6 +28,7 @@ from ledgerfed_api.own_risks import OwnRisks
 from ledgerfed_api.rate_limit import RateLimit
 from ledgerfed_api.routes import (
     answers,
+    codebooks,
     draft_pages,
     drafts,
     epochs,
@@ -54,6 +55,7 @@ from ledgerfed_api.routes import (
     trail,
     updates,
     validations,
+    ways_on,
 )
 from ledgerfed_api.settings import Settings
 from ledgerfed_api.study_apps import StudyApps, StudyDispatch
@@ -157,8 +159,11 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
     app.include_router(site.of_researchers)
     app.include_router(drafts.of_researchers)
     app.include_router(drafts.of_custodians)
+    app.include_router(draft_pages.of_the_form)
     app.include_router(site.of_custodians)
+    app.include_router(codebooks.router)
     app.include_router(validations.router)
+    app.include_router(ways_on.router)
     app.include_router(outputs.router)
     app.include_router(outputs.pages)
     describe(app)

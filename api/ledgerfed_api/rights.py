@@ -39,7 +39,7 @@ class Content(Enum):
     EXACT = "exact statistics, with their bundles, evidence and models"
     PREDICTIONS = "the member's risks, forecasts and client's metrics"
     OWN = "pages and tables from the member's own rows"
-    DRAFTS = "drafts, and the names of the data sets' columns"
+    DRAFTS = "drafts, and what the data sets' codebooks list"
     SIGNING = "checks of data, signatures, releases and the record"
 
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import hashlib
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Final
@@ -36,8 +36,10 @@ from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.codebook.entries import OUTCOMES, ColumnKind
 from ledgerfed.sdk.consortium import Consortium, ConsortiumStudy
 from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.draft_data import draft_keywords, draft_mapping
 from ledgerfed.sdk.drafts import TASKS, Drafts, FieldError, SavedDraft, about_field
 from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.sdk.review import Review, is_as_recorded
@@ -49,6 +51,7 @@ from ledgerfed_api.below_path import top_of
 
 SIGNING: Final = threading.Lock()
 """Held while a request signs, and while one changes a draft."""
+_KINDS: Final = {ColumnKind.NUMBER: "number", ColumnKind.DATE: "time"}
 _SILENT: Final = ("progress", "analysis", "codebook", "disclosure")
 _LATER_FIELDS: Final[dict[str, Any]] = {"checked": True, "mapping": {"__all__": {"own_unit"}}}
 """Left out of a request's digest, which so stays that of release 0.2.0; the data are compared besides."""
@@ -71,13 +74,25 @@ class SiteDesk:
         return known[name]
 
     def columns(self, name: str) -> dict[str, dict[str, str]]:
-        """Return a data set's columns. Why it cannot be read may quote a row, so only a custodian is told."""
+        """Return the kinds of a data set's columns: its headings for a custodian, and else the codebook's."""
         data = self.data(name)
-        try:
-            return data.columns()
-        except LedgerFedError as error:
-            why = error if person_of(self._request).is_member else "a custodian can see why"
-            raise InvalidValueError(f"the data set {name!r} cannot be read: {why}") from error
+        codebook, is_custodian = data.codebook(), person_of(self._request).is_member
+        if codebook is None and is_custodian:
+            try:
+                return data.columns()
+            except LedgerFedError as error:
+                raise InvalidValueError(f"the data set {name!r} cannot be read: {error}") from error
+        tables: dict[str, dict[str, str]] = {OUTCOMES: {}}
+        for entry in codebook.entries if codebook else ():
+            if is_custodian or entry.is_listed:
+                kinds = tables.setdefault(entry.table, {})
+                kinds[entry.column if is_custodian else entry.name] = _KINDS.get(entry.kind, "text")
+        return tables
+
+    @property
+    def query(self) -> Mapping[str, str]:
+        """The request's query parameters."""
+        return self._request.query_params
 
     def check_draft(self, name: str, given: schemas.DraftCheck) -> schemas.Checked:
         """Return what a proposal of the draft would say, or why it would be refused."""
@@ -85,7 +100,7 @@ class SiteDesk:
         if given.digest is not None:
             draft.require_digest(given.digest)
         try:
-            with draft.keywords() as keywords, consistent_read():
+            with draft_keywords(draft, self.data(draft.data)) as keywords, consistent_read():
                 mapped = self._of(draft, given.mapping)
                 review = self.site.review(name, draft.data, purpose=draft.purpose, mapped=mapped, **keywords)
                 if review.problem and not review.columns:
@@ -100,7 +115,8 @@ class SiteDesk:
         def sign() -> None:
             draft = self.drafts.named(given.draft)
             draft.require_digest(given.digest)
-            with draft.keywords() as keywords, acting(ethics=given.ethics, drafted_by=draft.author):
+            signing = acting(ethics=given.ethics, drafted_by=draft.author)
+            with draft_keywords(draft, self.data(draft.data)) as keywords, signing:
                 mapped = self._of(draft, given.mapping)
                 if given.named:
                     keywords["options"] = {**keywords.get("options", {}), NAMED: True}
@@ -191,7 +207,10 @@ class SiteDesk:
         return schemas.Checked(
             fits=review.problem is None,
             problem=review.problem,
-            columns=[schemas.ColumnCounts(**asdict(count)) for count in review.columns],
+            columns=[
+                schemas.ColumnCounts(**asdict(count) | {"levels": dict(count.levels)})
+                for count in review.columns
+            ],
             notes=[*dict.fromkeys([*self._notes, *review.notes])],
             brief=[schemas.BriefLine(question=key, answer=text) for key, text in review.brief.items()],
             weakened=[*review.weakened],
@@ -214,8 +233,7 @@ class SiteDesk:
         return given.model_dump(include=planned, exclude_defaults=True) | {"mapped": _mapped(given.mapping)}
 
     def _of(self, draft: SavedDraft, given: list[schemas.ColumnMapping] | None) -> tuple[MappedColumn, ...]:
-        mapped = _mapped(given)
-        return self.data(draft.data).remembered(draft.wanted(self.home)) if mapped is None else mapped
+        return draft_mapping(draft, self.data(draft.data), _mapped(given))
 
     def _once(
         self,

@@ -10,6 +10,8 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
+from ledgerfed_api.codebook_schemas import EXAMPLES as CODEBOOK_EXAMPLES
+from ledgerfed_api.codebook_schemas import LISTED_EXAMPLE, ListedEntry
 from ledgerfed_api.record_schemas import EXAMPLE_INTEGRITY, RecordIntegrity
 from ledgerfed_api.schemas import Paged, Schema
 
@@ -34,7 +36,7 @@ def strict_like(**example: Any) -> ConfigDict:
 
 
 class ColumnMapping(BaseModel):
-    """The site's own `column` for one of the study's; it adds to IT's settings of that column."""
+    """The site's own `column` for one of the study's; it adds to the codebook and to IT's settings."""
 
     model_config = strict_like(table="statistics", name="sex", column="GENDER", codes={"1": "M", "2": "F"})
     table: Name = Field(description="`statistics`, or for risks `outcomes` or a modality")
@@ -50,7 +52,7 @@ class ColumnMapping(BaseModel):
 
 
 Mapped = Annotated[
-    list[ColumnMapping] | None, Field(max_length=4000, description="Default: what the data set remembers")
+    list[ColumnMapping] | None, Field(max_length=4000, description="Default: by the data set's codebook")
 ]
 
 
@@ -161,8 +163,10 @@ class DataSetColumns(DataSetItem):
     """A data set's columns; none of its values."""
 
     tables: dict[str, dict[str, str]] = Field(
-        description="Each column's kind, by table", examples=[{"outcomes": {"age": "number"}}]
+        description="Each column's kind, by table: for a custodian by heading, else by the codebook's names",
+        examples=[{"outcomes": {"age": "number"}}],
     )
+    codebook: list[ListedEntry] | None = Field(description="None until a custodian has confirmed one")
 
 
 class ColumnCounts(Schema):
@@ -174,6 +178,9 @@ class ColumnCounts(Schema):
     missing: int
     outside: int
     problem: str | None
+    quartiles: list[float] = Field(description="The least number, the three quartiles and the largest")
+    levels: dict[str, int] = Field(description="The rows of each level")
+    doubt: str | None = Field(description="Why the unit should be checked; it does not stop a signature")
 
 
 class BriefLine(Schema):
@@ -240,11 +247,15 @@ _COUNTS: Final = {
     "missing": 3,
     "outside": 0,
     "problem": None,
+    "quartiles": [19, 61, 72, 80, 97],
+    "levels": {},
+    "doubt": None,
 }
 _ENTRY: Final = RecordEntry(time=1_798_000_000, person="data-office", action="decline", study="relapse")
 EXAMPLES: Final[dict[str, dict[str, Any]]] = {
     "DataSets": {"items": [_DATA_SET], **_LAST_PAGE},
-    "DataSetColumns": _DATA_SET | {"tables": {"outcomes": {"age": "number", "sex": "text"}}},
+    "DataSetColumns": _DATA_SET | {"tables": {"outcomes": {"sex": "text"}}, "codebook": [LISTED_EXAMPLE]},
+    **CODEBOOK_EXAMPLES,
     "Checked": {
         "fits": True,
         "problem": None,

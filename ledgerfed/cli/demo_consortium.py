@@ -1,7 +1,7 @@
 """`ledgerfed demo --consortium`: four real nodes on loopback, each with its share of the liver trial.
 
 Each clinic has the data sets `patients`, a table for statistics, and `visits`, a folder for risks. The last
-keeps its patients in a database, under other names and codes, so that there is something to map.
+keeps its patients in a database, under other names and codes, and has yet to confirm their codebook.
 
 Internal: it may change in any release.
 """
@@ -18,6 +18,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -42,6 +43,29 @@ PLAN: Final = {
         {"name": "survival", "kind": "kaplan_meier", "time": "days", "event": "died", "by": "sex"},
     ],
 }
+_DESCRIBED: Final = {
+    "unique_id": ("Patient", ""),
+    "age": ("Age", "years"),
+    "sex": ("Sex", ""),
+    "days": ("Follow-up", "days"),
+    "died": ("Death or transplant", ""),
+    "treatment": ("Treatment", ""),
+    "ds": ("Day of the visit", "days"),
+    "y": ("Death or transplant within two years", ""),
+    "albumin": ("Albumin", "g/dL"),
+    "alkaline_phosphatase": ("Alkaline phosphatase", "U/L"),
+    "ast": ("AST", "U/L"),
+    "bilirubin": ("Serum bilirubin", "mg/dL"),
+    "cholesterol": ("Cholesterol", "mg/dL"),
+    "platelets": ("Platelets", "1/nL"),
+    "prothrombin_time": ("Prothrombin time", "seconds"),
+    "ascites": ("Ascites", ""),
+    "hepatomegaly": ("Hepatomegaly", ""),
+    "spiders": ("Spider angiomas", ""),
+    "edema": ("Oedema score", ""),
+    "stage": ("Histologic stage", ""),
+}
+"""The label and the unit of each column."""
 FOUNDING_SECONDS, ENDING_SECONDS = 600, 60
 _PROGRAM: Final = (sys.executable, "-c", "from ledgerfed.cli import main; main()")
 
@@ -62,7 +86,7 @@ def run_consortium(workspace: Path, *, as_json: bool) -> None:
         lines = [
             f"Each link signs you in as a clinic's custodian, once, within {LINK_SECONDS // 60} minutes:",
             *(f"  {site:5}  {link}" for site, link in links.items()),
-            f"At north, draft a study with {workspace / 'plan.toml'}. Then approve it at the others.",
+            "At north, draft a study. Then approve it at the others; west first confirms its codebook.",
             "Ctrl-C stops the nodes; the same command starts them again, with new links.",
         ]
         emit({"links": links}, as_json=as_json, lines=lines)
@@ -83,7 +107,25 @@ def prepare(workspace: Path) -> None:
         setup = {"url": f"http://{address}", "listen": address}
         data = _write_data(workspace / site, f"clinic-{number}", in_database=site == SITES[-1])
         (workspace / site / "node" / site_setup.FILE).write_text(toml_text(setup | {"data": data}), "utf-8")
+        confirm_codebooks(workspace / site / "node", but="patients" if site == SITES[-1] else "")
     (workspace / "plan.toml").write_text(toml_text(PLAN), "utf-8")
+
+
+def confirm_codebooks(home: Path, *, but: str) -> None:
+    """Confirm the suggested codebooks of a clinic, `but` one, with the trial's labels and units."""
+    from ledgerfed.sdk.codebook.entries import ColumnKind
+    from ledgerfed.sdk.datasets import SiteData
+
+    for name, data in SiteData.all(home).items():
+        if name == but:
+            continue
+        entries = []
+        for entry in data.suggest_codebook().entries:
+            label, unit = _DESCRIBED.get(entry.column, ("", ""))
+            codes = {"0": "no", "1": "yes"} if {*entry.codes} == {"0", "1"} else entry.codes
+            is_number = entry.kind is ColumnKind.NUMBER
+            entries.append(replace(entry, label=label, unit=unit if is_number else "", codes=codes))
+        data.confirm(entries, "the demo")
 
 
 @contextmanager

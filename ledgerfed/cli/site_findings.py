@@ -26,7 +26,8 @@ from ledgerfed.data.tables.sql_limits import READ_ONLY_BACKENDS
 from ledgerfed.errors import LedgerFedError, without_secrets
 from ledgerfed.node.runtime.studies.smtp import probe, recipients_of, send_mail
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.sdk.datasets import OUTCOMES, SiteData, settings_document
+from ledgerfed.sdk.codebook.entries import OUTCOMES
+from ledgerfed.sdk.datasets import SiteData, settings_document
 from ledgerfed.store.mail_state import read_state
 from ledgerfed.store.site_setup import FILE, SiteSetup, read_setup
 from ledgerfed.transport.certificate import Certificate

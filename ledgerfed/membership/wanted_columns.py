@@ -6,7 +6,13 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Final
+
+AN_EVENT: Final = "1 for the event, 0 for none"
+A_FLAG: Final = "1 for yes, 0 for no"
+IDS: Final = "patients' ids"
+_RANGE: Final = re.compile(r"(?P<low>-?\d[\d.e+-]*) to (?P<high>-?\d[\d.e+-]*)(?: (?P<unit>.+))?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,25 +20,43 @@ class WantedColumn:
     """A column by the study's `name`, of the `table` under which column settings stand.
 
     `expects` says in words which values it may have. `levels` are a category's; other columns have a unit.
+    Pages call it by its `label`, if the study gives one.
     """
 
     table: str
     name: str
     expects: str = ""
     levels: tuple[str, ...] = ()
+    label: str = field(default="", compare=False)
 
     @property
     def unit(self) -> str:
         """What follows the range that it `expects`, such as "years" in "18 to 100 years"; or nothing."""
-        match = re.fullmatch(r"\S+ to \S+ (.+)", self.expects)
-        return match[1] if match and not self.levels else ""
+        match = None if self.levels else _RANGE.fullmatch(self.expects)
+        return (match["unit"] or "") if match else ""
+
+    @property
+    def bounds(self) -> tuple[float, float] | None:
+        """The ends of the range that it `expects`, to six digits; None if it has none."""
+        match = None if self.levels else _RANGE.fullmatch(self.expects)
+        return (float(match["low"]), float(match["high"])) if match else None
+
+    @property
+    def choices(self) -> tuple[str, ...]:
+        """The values that a site's levels may be read as; none if it holds measurements."""
+        if self.levels:
+            return self.levels
+        is_binary = self.expects in (AN_EVENT, A_FLAG) or self.bounds == (0, 1)
+        return ("0", "1") if is_binary else ()
 
 
 @dataclass(frozen=True, slots=True)
 class ColumnCount:
     """Of a column's `rows`, so many are `missing`, and so many `outside` its range or levels.
 
-    A `problem` keeps it from being read. It may quote a value, so it is for custodians.
+    A `problem` keeps it from being read, and a `doubt` does not. `quartiles` are the least number, the three
+    quartiles and the largest number, in the study's unit. `levels` are each level with its rows. These may
+    all show a patient's value, so they are for custodians.
     """
 
     table: str
@@ -41,3 +65,6 @@ class ColumnCount:
     missing: int = 0
     outside: int = 0
     problem: str | None = None
+    quartiles: tuple[float, ...] = ()
+    levels: tuple[tuple[str, int], ...] = ()
+    doubt: str | None = None

@@ -6,7 +6,7 @@ Nothing here prints or asks, and none of it needs a running node; the node tells
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
@@ -37,11 +37,12 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.protocol.charter import Stance
+from ledgerfed.sdk.data_keywords import Mapped, with_data_set
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.review import Review, count_columns, review_approval, review_proposal
 from ledgerfed.sdk.signature import with_keywords
-from ledgerfed.sdk.studies import Draft, Mapped, as_checked, contribution_of, draft, propose, with_data_set
+from ledgerfed.sdk.studies import Draft, as_checked, contribution_of, draft, propose
 from ledgerfed.sdk.study_view import StudyView, study_view
 from ledgerfed.sdk.validation_keywords import ValidationKeywords
 from ledgerfed.sdk.values import file_errors, source_of
@@ -110,7 +111,8 @@ class ConsortiumStudy:
     ) -> StudySummary:
         """Take part with these files, as in `join`. Again, also after the start, it corrects where they are.
 
-        `data` may name a data set, which then remembers how it is `mapped`. The `ethics` reference goes into
+        `data` may name a data set, whose codebook maps it but for what is `mapped`, and keeps that.
+        The `ethics` reference goes into
         the site's record. With `checked` of a `review`, it takes only the rows and the mapping of that.
         Raises:
             ConflictError: the study takes no approval, the site's policy is against it, or the data have
@@ -181,7 +183,7 @@ class ConsortiumStudy:
         record = StudyBook(self._directory).named(self.name)
         with file_errors():
             data_set = SiteData.all(self._directory)[data]
-            named = data_set.keywords(data_set.remembered(self.wanted()) if mapped is None else mapped, None)
+            named = data_set.keywords(data_set.mapper().map_columns(self.wanted(), mapped), None)
             return count_columns(record, source_of(named["data"], named), named.get("modalities", {}))
 
     def remove(self, member: str) -> StudySummary:
@@ -211,6 +213,34 @@ class ConsortiumStudy:
         """Start a study that this site has approved, with those who have; ConflictError: they are too few."""
         with file_errors():
             hurry_study(self._directory, self.name)
+        return self.status
+
+    def go_on(self, *without: str, expose: Sequence[str] = ()) -> StudySummary:
+        """Agree that a waiting study goes on `without` these members; it does once all the others have.
+
+        It signs this site's consent to so few members. Before the start, the site then waits for no further
+        answers; before the first sum, it votes to remove them. `expose` is that of `approve`.
+        Raises:
+            ConflictError: the study does not wait for just these members, or the site's policy is against it.
+        """
+        from ledgerfed.node.runtime.studies.going_on import require_offered, stop_waiting
+
+        with file_errors():
+            record = StudyBook(self._directory).named(self.name)
+            smaller = require_offered(self.status, record, without)
+            if smaller.needs_consent or expose:
+                least = len(smaller.members) if smaller.needs_consent else None
+                self.approve(least=least, expose=[*expose])
+            stop_waiting(record, smaller)
+        return self.status
+
+    def accept_terms(self, change: str) -> StudySummary:
+        """Accept a change that discloses more, by its id; NotFoundError: none with that id waits."""
+        from ledgerfed.membership.consent import TermsFile
+
+        with file_errors():
+            offer = TermsFile(self.status.folder).accept(change)
+            note(self._directory, "accept the terms of", self.name, what="; ".join(offer.changes))
         return self.status
 
     def invite(self, *members: str) -> StudySummary:

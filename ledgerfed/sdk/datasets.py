@@ -1,10 +1,9 @@
-"""A site's named data sets: their columns, and the mapping of these to a study's.
+"""A site's named data sets: their tables, their codebook, and the mapping of their columns to a study's.
 
 Rules:
 - a name stands for its data set wherever a study's command takes a table;
-- a mapping lies over IT's column settings (`mappings`), and is remembered once it has been signed with
-  (`mapping_memory`);
-- a study keeps its own file of column settings, so a later mapping changes no study that runs.
+- a mapping follows from the codebook (`codebook/`), and lies over IT's column settings (`mappings`);
+- a study keeps its own file of column settings, so a later codebook changes no study that runs.
 
 Internal: it may change in any release.
 """
@@ -12,29 +11,41 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import hashlib
+import json
 import os
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+import time
+import tomllib
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.data.tables.source import Source
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.studies.check_hash import settings_path
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.sdk.mapping_memory import MAPPINGS, MappingMemory
-from ledgerfed.sdk.mappings import MappedColumn, merge_settings, require_valid, setting_document
+from ledgerfed.sdk.codebook.entries import OUTCOMES, Codebook, Entry, own_table
+from ledgerfed.sdk.mappings import (
+    MAPPINGS,
+    MappedColumn,
+    by_column,
+    merge_settings,
+    require_valid,
+    setting_document,
+)
 from ledgerfed.sdk.toml_text import toml_text
+from ledgerfed.store.site_record import acting, note
 from ledgerfed.store.site_setup import DataSet, read_setup
 
 if TYPE_CHECKING:
     from ledgerfed.data.modalities.column_settings import ColumnSettings
     from ledgerfed.data.tables.table import Table
+    from ledgerfed.sdk.codebook.mapper import Mapper
+    from ledgerfed.sdk.codebook.suggestion import Suggestion
 
-OUTCOMES: Final = "outcomes"
 PREVIEW_ROWS: Final = 1000
 """So many rows of a query show the kinds of its columns."""
 
@@ -80,19 +91,68 @@ class SiteData:
         query = (own.query or name) if own.url else None
         return read_table(self.places[name], query, sheet=own.sheet or None, timed=False)
 
-    def columns(self) -> dict[str, dict[str, str]]:
-        """Return each table's columns with their kinds; a folder of images or recordings has none.
+    def tables(self) -> dict[str, Table]:
+        """Return each of the `places` that is a table, and no folder of images or recordings."""
+        places = self.places.items()
+        return {
+            name: self.table(name) for name, place in places if name == OUTCOMES or not Path(place).is_dir()
+        }
 
-        A query's kinds are those of its first PREVIEW_ROWS rows.
+    def columns(self) -> dict[str, dict[str, str]]:
+        """Return each table's headings with their kinds; a folder of images or recordings has none.
+
+        A query's kinds are those of its first PREVIEW_ROWS rows. A first line of values is not shown.
         """
         from ledgerfed.data.tables.read import read_first_rows
 
         if url := self.declared.url:
             return {OUTCOMES: _kinds(read_first_rows(url, self.declared.query or OUTCOMES, PREVIEW_ROWS))}
-        return {
-            name: {} if Path(place).is_dir() and name != OUTCOMES else _kinds(self.table(name))
-            for name, place in self.places.items()
+        tables = self.tables()
+        return {name: _kinds(tables[name]) if name in tables else {} for name in self.places}
+
+    def codebook(self) -> Codebook | None:
+        """Return the codebook that a custodian has confirmed, if any; StoreError: its file is damaged."""
+        from ledgerfed.sdk.codebook.storage import load_codebook
+
+        codebook = load_codebook(self.home, self.name)
+        return codebook if codebook.is_confirmed else None
+
+    def suggest_codebook(self) -> Suggestion:
+        """Read the rows, and return `entries` to `confirm`: the confirmed ones, and else guesses."""
+        from ledgerfed.sdk.codebook.storage import load_codebook
+        from ledgerfed.sdk.codebook.suggestion import suggest_codebook
+
+        tables = self.tables()
+        declared = {
+            name: by_column(self._all_settings(name), table.columns) for name, table in tables.items()
         }
+        return suggest_codebook(tables, declared, load_codebook(self.home, self.name))
+
+    def confirm(self, entries: Iterable[Entry], person: str = "") -> Codebook:
+        """Make these entries the codebook, in the name of a `person`, and note that in the site's record.
+
+        It holds for later signatures. InvalidValueError: an entry has a mistake; nothing is changed.
+        """
+        from ledgerfed.sdk.codebook.confirmation import confirm_entries, require_valid_entries
+        from ledgerfed.sdk.codebook.storage import update_codebook
+        from ledgerfed.sdk.codebook.survey import survey_table
+
+        given = [*entries]
+        headings = self.headings(OUTCOMES) if self.declared.url else ()  # a query's names need no row
+        columns = {(OUTCOMES, heading) for heading in headings}
+        if any((entry.table, entry.column) not in columns for entry in given):
+            surveys = (
+                survey for name, table in self.tables().items() for survey in survey_table(name, table)
+            )
+            columns = {(survey.table, survey.column) for survey in surveys}
+        require_valid_entries(given, columns)
+
+        def confirm(before: Codebook) -> Codebook:
+            with acting(**({"person": person} if person else {})):
+                note(self.home, "confirm the codebook", "", data=self.name, what=_digest(given))
+            return confirm_entries(before, given, person or "the operator", int(time.time()))
+
+        return update_codebook(self.home, self.name, confirm)
 
     def keywords(self, mapping: Sequence[MappedColumn], known: Iterable[str] | None) -> dict[str, Any]:
         """Return the keywords of a command that say what this data set does; `data` is its table.
@@ -102,7 +162,9 @@ class SiteData:
         table, *others = self.places.items()
         modalities = {name: place for name, place in others if known is None or name in {*known}}
         given = {"query": self.declared.query, "sheet": self.declared.sheet, "modalities": modalities}
-        given["mapping"] = self._settings_file(mapping)
+        tables = (STATISTICS, OUTCOMES, *modalities)
+        unused = {name for name, _ in others} - {*tables}
+        given["mapping"] = self._settings_file([mapped for mapped in mapping if mapped.table not in unused])
         return {"data": table[1], **{key: value for key, value in given.items() if value}}
 
     def headings(self, table: str) -> list[str]:
@@ -116,7 +178,7 @@ class SiteData:
 
     def _read_headings(self, table: str) -> list[str]:
         """Return the `headings` from the whole table, which a check reads once for all its steps."""
-        name = OUTCOMES if table == STATISTICS else table
+        name = own_table(table)
         place = self.places.get(name)
         return [] if place is None or Path(place).is_dir() else [*self.table(name).columns]
 
@@ -124,27 +186,23 @@ class SiteData:
         """Return IT's column settings of that table; a LedgerFedError: they are malformed."""
         return read_settings(Source(self.places[OUTCOMES]), table)
 
-    def memory(self) -> MappingMemory:
-        """Return the mappings that it remembers now."""
-        return MappingMemory(self.home, self.name)
+    def mapper(self) -> Mapper:
+        """Return what maps a study's columns by the present codebook; StoreError: its file is damaged."""
+        from ledgerfed.sdk.codebook.mapper import Mapper
+
+        return Mapper(self.home, self.name, self.settings)
 
     def remembered(self, wanted: Sequence[WantedColumn]) -> tuple[MappedColumn, ...]:
-        """Return how these columns were last mapped.
-
-        Raises:
-            InvalidValueError: that was for another unit, or other levels.
-            StoreError: the file of that is damaged.
-        """
-        memory, columns = self.memory(), distinct_columns(wanted)
-        if reasons := [*filter(None, map(memory.why_asked_again, columns))]:
-            raise InvalidValueError(
-                f"{'; '.join(reasons)}; map it anew on the study's page, or give a mapping"
-            )
-        return tuple(filter(None, map(memory.find, columns)))
+        """Return how the codebook maps these columns; InvalidValueError: a custodian must choose."""
+        return self.mapper().map_columns(wanted)
 
     def remember(self, mapping: Sequence[MappedColumn], wanted: Sequence[WantedColumn] = ()) -> None:
-        """Keep a mapping for later studies whose columns are like the `wanted` ones."""
-        self.memory().add(mapping, distinct_columns(wanted))
+        """Keep in the codebook what it does not say of a mapping, for later studies with like columns."""
+        self.mapper().keep_aliases(mapping, wanted)
+
+    def _all_settings(self, table: str) -> ColumnSettings:
+        """Return IT's settings of a table for risks, and for statistics where these have none."""
+        return {**(self.settings(STATISTICS) if table == OUTCOMES else {}), **self.settings(table)}
 
     def _settings_file(self, mapping: Sequence[MappedColumn]) -> str:
         """Return the path of a file with the mapping over IT's settings; nothing if it changes none."""
@@ -171,14 +229,6 @@ class SiteData:
         return str(path)
 
 
-def distinct_columns(wanted: Iterable[WantedColumn]) -> list[WantedColumn]:
-    """Return each column once; a plan may have that of visits in its codebook too."""
-    first: dict[tuple[str, str], WantedColumn] = {}
-    for column in wanted:
-        first.setdefault((column.table, column.name), column)
-    return [*first.values()]
-
-
 def read_settings(source: Source, table: str) -> ColumnSettings:
     """Return the column settings of one of a site's tables; a LedgerFedError: they are malformed."""
     from ledgerfed.data.modalities.column_settings import column_settings
@@ -191,5 +241,24 @@ def settings_document(source: Source) -> dict[str, Any]:
     return read_toml(path, "correct it") if path is not None and path.is_file() else {}
 
 
+def settings_of_signature(signature: Mapping[str, Any]) -> dict[str, ColumnSettings]:
+    """Return by table the column settings in an entry of the site's record; none if they are unreadable."""
+    from ledgerfed.data.modalities.column_settings import column_settings
+
+    try:
+        document = tomllib.loads(str(signature.get("mapping", "")))
+    except tomllib.TOMLDecodeError:  # a forecast study signs a file that it never reads
+        return {}
+    return {table: column_settings(settings, "the record") for table, settings in document.items()}
+
+
+def _digest(entries: Sequence[Entry]) -> str:
+    described = [replace(entry, aliases=()) for entry in entries]
+    return hashlib.sha256(json.dumps([*map(asdict, described)]).encode()).hexdigest()
+
+
 def _kinds(table: Table) -> dict[str, str]:
-    return {name: column.kind.name.lower() for name, column in table.columns.items()}
+    from ledgerfed.sdk.codebook.survey import shown_headings
+
+    headings = shown_headings(table)
+    return {headings[name]: column.kind.name.lower() for name, column in table.columns.items()}

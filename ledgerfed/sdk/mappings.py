@@ -13,12 +13,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import InvalidValueError
 
 if TYPE_CHECKING:
     from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
+
+MAPPINGS: Final = "mappings"
+"""The folder with the column settings that studies were signed with."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -111,7 +114,8 @@ def _merge_setting(declared: ColumnSetting, entry: MappedColumn) -> ColumnSettin
     if entry.missing:  # rule 1
         merged = replace(merged, missing=tuple(dict.fromkeys([*(declared.missing or ()), *entry.missing])))
     codes = {plain(code): (code, level) for code, level in (*declared.values, *entry.codes.items())}  # rule 2
-    merged = replace(merged, values=tuple(codes.values()))
+    unchanged = {(code, level) for code, level in entry.codes.items() if code == level}
+    merged = replace(merged, values=tuple(pair for pair in codes.values() if pair not in unchanged))
     if entry.converts:  # rule 3
         merged = replace(merged, factor=entry.factor, offset=entry.offset, unit_confirmed=False)
     return merged

@@ -1,17 +1,19 @@
-"""Counts the missing values in a site's tables, for a study that has no codebook to hold them against.
+"""Counts the values in a site's tables, for a study that has no ranges to hold them against.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.data.modalities.cells import quartiles_of, read_cells
 from ledgerfed.data.modalities.column_settings import with_settings
-from ledgerfed.data.modalities.encoder import Texts
 from ledgerfed.data.modalities.labels import coded, labels
 from ledgerfed.data.modalities.long_tables import name_columns, value_column
 from ledgerfed.data.modalities.source import Source as Opened
@@ -19,7 +21,13 @@ from ledgerfed.data.modalities.source import open_source, plain
 from ledgerfed.data.tables.source import Source
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.wanted_columns import ColumnCount, WantedColumn
-from ledgerfed.sdk.datasets import OUTCOMES, read_settings
+from ledgerfed.sdk.codebook.entries import OUTCOMES
+from ledgerfed.sdk.datasets import read_settings
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_MOST_LEVELS: Final = 20
 
 
 def count_missing(
@@ -36,20 +44,34 @@ def count_missing(
         for column in columns:
             cells = _cells(table, column.name)
             if cells is not None:
-                counts.append(ColumnCount(name, column.name, len(cells), int((cells == "").sum())))
+                counts.append(_count(column, cells))
     return tuple(counts)
 
 
-def _cells(table: Opened, name: str) -> Texts | None:
+def _count(wanted: WantedColumn, cells: pd.Series) -> ColumnCount:
+    texts, read = labels(cells), read_cells(cells)
+    counts = Counter(texts[texts != ""].tolist())
+    is_category = bool(wanted.choices) or np.isnan(read.numbers).all()
+    return ColumnCount(
+        wanted.table,
+        wanted.name,
+        rows=len(cells),
+        missing=len(cells) - counts.total(),
+        quartiles=() if is_category else quartiles_of(read.numbers),
+        levels=tuple(counts.most_common(_MOST_LEVELS)) if is_category else (),
+    )
+
+
+def _cells(table: Opened, name: str) -> pd.Series | None:
     """Return the cells of a column, or the values in those rows of a long table that have this name."""
     frame = table.frame
     if (heading := table.find(name)) is not None:
-        return labels(frame[heading])
+        return frame[heading]
     if not (values := value_column(frame.columns)):
         return None
     for heading in name_columns(frame.columns):
         codes, texts = coded(frame[heading])
         rows = np.array([plain(text) == plain(name) for text in texts])[codes]
         if rows.any():
-            return labels(frame[values][rows])
+            return frame[values][rows]
     return None

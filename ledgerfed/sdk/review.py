@@ -29,9 +29,10 @@ from ledgerfed.node.runtime.studies.recording import about_data
 from ledgerfed.node.runtime.studies.site_view import SiteView, proposers_view
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.task import task_for
+from ledgerfed.sdk.data_keywords import Mapped, with_data_set
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
 from ledgerfed.sdk.signature import with_keywords
-from ledgerfed.sdk.studies import Mapped, contribution_of, prepare_proposal, with_data_set
+from ledgerfed.sdk.studies import contribution_of, prepare_proposal
 from ledgerfed.sdk.study_view import study_view
 from ledgerfed.sdk.values import file_errors
 

@@ -32,9 +32,8 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import planned_caveats
-from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study, with_data_set
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
-from ledgerfed.sdk.mappings import MappedColumn
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files, validated_model, validation_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
 from ledgerfed.sdk.study_view import (
@@ -47,7 +46,6 @@ from ledgerfed.sdk.study_view import (
 from ledgerfed.sdk.values import client_of, source_of
 from ledgerfed.store.study_folders import consortium_home
 
-Mapped = Sequence[MappedColumn] | None
 _SCRATCH: Final = "study.toml"
 _OF_A_PLAN: Final = ("analysis", "codebook", "disclosure")
 
@@ -198,23 +196,21 @@ def contribution_of(
     """Return what a site brings to a study; what it has brought before stays, unless it is named anew.
 
     If it names no table for a successor, it brings the files that it has brought to a predecessor. A data
-    set's columns are `mapped` as given, or else as it remembers.
+    set's columns are `mapped` as given, or else by its codebook.
 
     Raises:
         LedgerFedError: there is no such study, or a keyword is malformed.
     """
     book = StudyBook(directory)
     record = book.named(name)
-    if (data := _data_set(book.home, table, mapped)) is not None:
+    if (data := find_data_set(book.home, table, mapped)) is not None:
         config = planned_configuration(record.proposal)
         wanted = wanted_by(record, given["task"])
         model = validated_model(book.home, record.name)
         basis = config.risk if model is None else model.basis
         known = basis.modalities if basis else () if wanted else None
-        if mapped is None:
-            mapped = () if given["mapping"] else data.remembered(wanted)
-        named = data.keywords(mapped, known)
-        table, given = named.pop("data"), cast("ApproveKeywords", _with(named, given))
+        table, keywords = keywords_for_study(data, given, mapped, wanted=wanted, modalities=known)
+        given = cast("ApproveKeywords", keywords)
     before = own_files(record.folder)
     changes = source_of(table, given), as_places(given["modalities"]), client_of(given)
     files = before.changed(*changes)
@@ -243,28 +239,6 @@ def contribution_of(
         keeps_rows=changes_terms and not names_more and given["rules"] is None,
         rules=given["rules"],
     )
-
-
-def with_data_set(
-    directory: Path, table: Place, given: Mapping[str, Any], mapped: Mapped = None
-) -> tuple[Place, Mapping[str, Any]]:
-    """Return a proposer's table and keywords, with those of the data set that the table may name."""
-    if (data := _data_set(consortium_home(directory), table, mapped)) is None:
-        return table, given
-    named = data.keywords(mapped or (), None)
-    return named.pop("data"), _with(named, given)
-
-
-def _data_set(home: Path, table: Place, mapped: Mapped) -> SiteData | None:
-    found = SiteData.all(home).get(table) if isinstance(table, str) else None
-    if found is None and mapped is not None:
-        raise InvalidValueError("only a named data set is `mapped`; give a table its settings with `mapping`")
-    return found
-
-
-def _with(named: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the keywords with a data set's, unless the caller has given them."""
-    return {**given, **{key: value for key, value in named.items() if not given.get(key)}}
 
 
 def listed_names(given: str | Sequence[str]) -> list[str]:

@@ -21,10 +21,9 @@ from ledgerfed.node.runtime.studies.choosing import named_directory
 from ledgerfed.node.runtime.studies.model_origin import pack_model
 from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study
 from ledgerfed.sdk.keywords import Place
 from ledgerfed.sdk.own_files import OwnFiles, own_files, validation_files
-from ledgerfed.sdk.studies import Mapped
 from ledgerfed.sdk.validation_keywords import chosen_measures
 from ledgerfed.sdk.values import source_of
 from ledgerfed.tasks.statistics.codebook import uses_in
@@ -58,13 +57,11 @@ def validation_proposal(
     written = _written_plan(model, given)
     plan = written.finished()
     training = own_files(folder)
-    if isinstance(table, str) and (data_set := SiteData.all(home).get(table)) is not None:
-        mapping = data_set.remembered(wanted_with_model(plan, model)) if mapped is None else mapped
-        named = data_set.keywords(mapping, model.basis.modalities)
-        table, training = named.pop("data"), OwnFiles()
-        given = {**given, **{key: value for key, value in named.items() if not given.get(key)}}
-    elif mapped is not None:
-        raise InvalidValueError("only a named data set is `mapped`; give a table its settings with `mapping`")
+    if (data := find_data_set(home, table, mapped)) is not None:
+        wanted, training = wanted_with_model(plan, model), OwnFiles()
+        table, given = keywords_for_study(
+            data, given, mapped, wanted=wanted, modalities=model.basis.modalities
+        )
     files = validation_files(training, source_of(table, given), as_places(given["modalities"]), OwnClient())
     keywords = {key: given[key] for key in ("privacy", "invite", "least", "days")}
     keywords |= {

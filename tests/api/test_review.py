@@ -2,130 +2,24 @@
 
 import hashlib
 import json
-import re
-import sqlite3
-from contextlib import closing
-from html import unescape
 
-import numpy as np
 import pandas as pd
 import pytest
-from fastapi.testclient import TestClient
-from ledgerfed_api import Settings, create_app, readers
-from ledgerfed_api.readers import Role
-from support.federations.served_studies import HERE, TABLES, on_paper
+from support.federations.custodian_office import ARM, IN_WEEKS, PLAN, ROWS, cases, open_office, stays
+from support.federations.served_studies import HERE
 
 import ledgerfed as lf
 from ledgerfed.cli.page_answers import answer_on_page
 from ledgerfed.data.tables import sql
 from ledgerfed.node.runtime.storage.directory import own_signer
-from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.site_record import entries
 from ledgerfed.tasks.statistics import site_file
-from ledgerfed.tasks.statistics.own_rows import APPROVED
-from ledgerfed.tasks.statistics.rows import Rows
-
-PLAN = """\
-[columns]
-stay = {range = [0, 9000], unit = "days"}
-arm = {levels = ["a", "b"]}
-[[analysis]]
-name = "table1"
-kind = "describe"
-columns = ["stay"]
-by = "arm"
-"""
-IN_WEEKS = {"table": "statistics", "name": "stay", "column": "weeks"}
-ARM = {"table": "statistics", "name": "arm", "column": "arm"}
-
-
-def stays(first=10):
-    return pd.DataFrame({"stay": [first, *range(11, 30)], "weeks": [999, *range(1, 20)], "arm": [*"ab"] * 10})
-
-
-def cases(first=10):
-    random = np.random.default_rng(0)
-    return pd.DataFrame({"age": [40 + first, *random.integers(40, 90, 199)], "y": random.integers(0, 2, 200)})
-
-
-def visits(first=10):
-    table = pd.read_csv(TABLES / "north.csv").tail(150)
-    return table.assign(visits=table["visits"] + first)
-
-
-ROWS = {"statistics": stays, "risk": cases, "forecast": visits}
-SETTINGS = {"statistics": {}, "risk": {"target": "y"}, "forecast": {"target": "visits"}}
-
-
-class Office:
-    """A custodian at a site whose data sets `file` and `database` have the same rows."""
-
-    def __init__(self, sites, client):
-        self.sites, self.client, self.home = sites, client, sites.home(HERE)
-        self.table = sites.root / "table.csv"
-        self.write(stays())
-
-    def write(self, rows):
-        rows.to_csv(self.table, index=False)
-        with closing(sqlite3.connect(self.sites.root / "registry.db")) as database:
-            rows.to_sql("outcomes", database, index=False, if_exists="replace")
-
-    def declare(self, settings):
-        self.table.with_suffix(".columns.toml").write_text(f"[statistics]\n{settings}\n")
-
-    def be_asked(self, name="study", plan=PLAN, task="statistics"):
-        ROWS[task]().to_csv(theirs := self.sites.root / "theirs.csv", index=False)
-        (file := self.sites.root / "plan.toml").write_text(plan)
-        keywords = SETTINGS[task] or {"options": {"plan": str(file)}}
-        lf.consortium(self.sites.home("south")).propose(name, theirs, purpose="Why", task=task, **keywords)
-        self.sites.share()
-
-    def draft(self, task="statistics", **changes):
-        plan = PLAN if task == "statistics" else ""
-        body = {"name": "study", "purpose": "Why", "data": "file", "plan": plan, "settings": SETTINGS[task]}
-        return self.client.post("/v1/drafts", json=body | {"task": task} | changes).json()["digest"]
-
-    def check_draft(self, **body):
-        return self.client.post("/v1/drafts/study/check", json=body).json()
-
-    def propose(self, digest, **body):
-        return self.client.post("/v1/studies", json={"draft": "study", "digest": digest, **body})
-
-    def check(self, name="study", **body):
-        return self.client.post(f"/v1/studies/{name}/check", json={"data": "file", **body}).json()
-
-    def approve(self, name="study", **body):
-        usual = {"proposal": to_hex(self.sites.record(HERE, name).proposal.hash()), "data": "file"}
-        return self.client.post(f"/v1/studies/{name}/approval", json=usual | body)
-
-    def page(self, path="/studies/study?data=file"):
-        answer = self.client.get(path)
-        assert answer.status_code == 200, answer.text
-        return unescape(answer.text)
-
-    def used(self, name="study"):
-        """Return the first two stays that the study would answer from."""
-        rows, _ = Rows.load(self.home / "studies" / name / APPROVED)
-        return [None if np.isnan(value) else value for value in rows.values["stay"][:2]]
-
-    def actions(self):
-        return [entry["action"] for entry in entries(self.home) if "answer" in entry]
 
 
 @pytest.fixture
 def office(tmp_path):
-    home = (sites := on_paper(tmp_path)).home(HERE)
-    (home / "site.toml").write_text(
-        f'url = "https://node.example"\ndata.file.path = "../table.csv"\n'
-        f'data.tables.url = "sqlite:///{tmp_path}/registry.db"\n'
-        f'data.database = {{url = "sqlite:///{tmp_path}/registry.db", query = "SELECT * FROM outcomes"}}\n'
-        'data.folder.folder = "../folder"\n'
-    )
-    key = readers.admit(home, "office", readers.EVERYTHING, Role.CUSTODIAN)
-    app = create_app(Settings(workspace=home))
-    app.state.answer = lambda *said: answer_on_page(home, *said)
-    with TestClient(app, "https://node.example", headers={"Authorization": f"Bearer {key}"}) as client:
-        yield Office(sites, client)
+    with open_office(tmp_path) as opened:
+        yield opened
 
 
 @pytest.mark.parametrize("control", ["min_cell = 0", "min_cell = 4", "min_cell = 0\nround_to = 1"])
@@ -184,6 +78,7 @@ KINDS = [
 def test_rows_that_change_after_the_check_are_not_approved(office, task, data):
     office.be_asked(task=task)
     office.write(ROWS[task]())
+    office.confirm(data)
     assert "Check the data" in office.page(f"/studies/study?data={data}")
     check = office.check(data=data)
     assert check["fits"], check
@@ -292,6 +187,7 @@ def test_a_corrected_row_is_approved_anew_until_the_study_starts(office):
     office.be_asked()
     office.approve()
     office.write(stays(first=77))
+    office.confirm()
     assert 'href="?data=file#review">Approve anew' in office.page("/studies/study")
     assert "Approve anew and sign" in office.page()
     assert [office.approve().json()["repeated"] for _ in range(2)] == [False, True]
@@ -348,9 +244,10 @@ def test_the_settings_beside_a_link_hold_for_its_target(office):
 def test_the_page_shows_the_settings_of_it_and_chooses_their_column(office):
     office.be_asked()
     office.declare('weeks = {name = "stay", missing = [999]}')
+    office.confirm()
     page = office.page()
     assert '<option value="weeks" selected>' in page
-    assert re.search('data-of-column="weeks"><small>Your IT has set: <bdi>999 left out as missing', page)
+    assert "Your IT has set: <bdi>999 left out as missing" in page
 
 
 @pytest.mark.parametrize("is_of_0_2_0", [False, True])
@@ -361,14 +258,12 @@ def test_a_mapping_is_asked_again_for_another_unit_or_other_levels(office, is_of
     mapping = [IN_WEEKS | {"factor": 7, "missing": [999]}, ARM | {"codes": {"a": "b", "b": "a"}}]
     office.approve(mapping=mapping)
     if is_of_0_2_0:
+        (office.home / "codebooks" / "file.json").unlink()
         (office.home / "mappings" / "file.json").write_text(json.dumps(mapping))
     for name, change in {"hours": ("days", "hours"), "arms": ('"b"', '"b", "c"')}.items():
         office.be_asked(name, PLAN.replace(*change))
         assert "map it anew" in office.check(name)["problem"]
         assert office.approve(name).status_code == 422
-        page = office.page(f"/studies/{name}?data=file")
-        assert (page.count("Choose again"), page.count(" selected>")) == (1, 1)
-        assert 'placeholder="missing" value="999' in page
     office.be_asked("wider", PLAN.replace("9000", "9900"))
     assert (office.approve("wider").status_code, office.used("wider")) == (200, [None, 7])
 
@@ -379,7 +274,6 @@ def test_a_column_that_was_signed_without_a_mapping_is_asked_for_in_another_unit
     office.be_asked("hours", PLAN.replace("days", "hours"))
     assert "map it anew" in office.check("hours")["problem"]
     assert office.approve("hours").status_code == 422
-    assert office.page("/studies/hours?data=file").count("Choose again") == 1
 
 
 def test_a_column_that_is_not_chosen_is_not_read_by_its_name(office):
@@ -399,6 +293,7 @@ def has_signed_its_name(office, name="study"):
 
 def test_a_site_is_named_only_while_its_box_is_ticked(office):
     office.be_asked(plan=COMPARING)
+    office.confirm()
     assert 'name="named" data-as="true"> Name this site' in office.page()
     for body in ({}, {"named": True}, {}):
         assert office.approve(**body).status_code == 200
@@ -410,6 +305,7 @@ def test_a_site_is_named_only_while_its_box_is_ticked(office):
 
 def test_a_plan_that_compares_no_sites_takes_no_consent(office):
     office.be_asked()
+    office.confirm()
     assert "Name this site" not in office.page()
     assert "this plan names no site" in office.approve(named=True).json()["detail"]
 

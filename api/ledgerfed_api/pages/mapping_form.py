@@ -1,4 +1,4 @@
-"""The rows in which a custodian says which of a data set's columns is which.
+"""The rows in which a custodian sees, and corrects, how the codebook maps a data set to a study's columns.
 
 Internal: it may change in any release.
 """
@@ -6,14 +6,17 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
-from ledgerfed.data.modalities.column_settings import ColumnSettings, setting_in_words
-from ledgerfed.data.modalities.source import find_name
-from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.data.modalities.column_settings import ColumnSetting
+from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.sdk.datasets import OUTCOMES, SiteData, distinct_columns
+from ledgerfed.sdk.codebook.entries import ColumnKind, Entry
+from ledgerfed.sdk.codebook.mapper import distinct_columns
+from ledgerfed.sdk.codebook.matching import Match
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.mappings import MappedColumn, by_column
+from ledgerfed_api.pages.codebook_form import declared_in_words
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,64 +25,75 @@ class MappingRow:
 
     Attributes:
         wanted: the study's column.
-        choices: the label of each choice, by the site's name.
-        mapped: how it is mapped so far; its `column` is empty until one is chosen.
-        declared: IT's settings in words, by the site's name.
-        converted: the names whose unit IT's settings convert.
-        asked_again: why an earlier mapping does not hold, if so.
+        choices: the label of each of the site's columns, by its heading.
+        match: how it is mapped so far; None until a column is chosen.
+        levels: for each code of a category, the label of each value that it may be read as.
+        takes_factor: whether the custodian may have to say how its numbers are converted.
+        declared: IT's settings of the chosen column, in words; `it_converts` if they have a conversion.
     """
 
     wanted: WantedColumn
     choices: Mapping[str, str]
-    mapped: MappedColumn
-    declared: Mapping[str, str]
-    converted: Sequence[str]
-    asked_again: str
+    match: Match | None
+    levels: Mapping[str, Mapping[str, str]]
+    takes_factor: bool
+    declared: str
+    it_converts: bool
 
 
-def mapping_rows(data: SiteData, wanted: Sequence[WantedColumn]) -> list[MappingRow]:
-    """Return a row for each wanted column: as it is remembered, or else with the one that has its name."""
-    headings = {table: data.headings(table) for table in {column.table for column in wanted}}
-    settings = {table: by_column(data.settings(table), names) for table, names in headings.items()}
-    memory, rows = data.memory(), []
-    for column in distinct_columns(wanted):
-        own, declared = headings[column.table], settings[column.table]
-        choices = {name: name for name in own}
-        usual = _read_as(column.name, own, declared)
-        if usual not in own:  # a variable in the rows of a long table, a channel, or what this site lacks
-            choices[usual] = f"By name: {usual}"
-        asked_again = memory.why_asked_again(column)
-        must_choose = asked_again or (usual not in own and column.table in (STATISTICS, OUTCOMES))
-        proposed = MappedColumn(
-            table=column.table,
-            name=column.name,
-            column="" if must_choose else usual,
-            missing=memory.missing_codes(column),
+def mapping_rows(
+    data: SiteData,
+    wanted: Sequence[WantedColumn],
+    query: Mapping[str, str],
+    given: Sequence[MappedColumn] = (),
+) -> list[MappingRow]:
+    """Return a row for each wanted column, as it is `given` or else as the codebook has it.
+
+    A page asks with the `query` parameters `row` and `column` how another column would be mapped there.
+    """
+    mapper, rows = data.mapper(), list[MappingRow]()
+    settled = {(mapped.table, mapped.name): mapped for mapped in given}
+    for place, column in enumerate(distinct_columns(wanted)):
+        entries = mapper.codebook.of_table(column.table)
+        chosen = settled.get((column.table, column.name))
+        if query.get("row") == str(place) and (heading := query.get("column")):
+            chosen = MappedColumn(table=column.table, name=column.name, column=heading)
+        match, choices = (
+            mapper.match(column, chosen),
+            {entry.column: describe_entry(entry) for entry in entries},
         )
+        if column.table != STATISTICS and column.expects != AN_EVENT and column.name not in choices:
+            choices[column.name] = "Not in this codebook"  # a channel of recordings, or what the site lacks
+            if not entries:
+                match = Match(mapped=MappedColumn(table=column.table, name=column.name, column=column.name))
+        entry = match.entry if match else None
+        declared = by_column(data.settings(column.table), choices)
+        setting = declared.get(match.mapped.column, ColumnSetting()) if match else ColumnSetting()
+        is_number = entry is not None and entry.kind is ColumnKind.NUMBER and not column.choices
         rows.append(
             MappingRow(
                 wanted=column,
                 choices=choices,
-                mapped=memory.find(column) or proposed,
-                declared=_in_words(declared),
-                converted=[name for name, setting in declared.items() if setting.converts],
-                asked_again=asked_again,
+                match=match,
+                levels=_level_choices(entry, column) if entry and column.choices else {},
+                takes_factor=is_number and match is not None and not match.has_known_unit,
+                declared=declared_in_words(setting),
+                it_converts=setting.converts,
             )
         )
     return rows
 
 
-def _read_as(name: str, own: Sequence[str], declared: ColumnSettings) -> str:
-    """Return the site's name for what is read under a study's name if nothing is mapped."""
-    renamed = [column for column, setting in declared.items() if find_name([setting.name], name)]
-    candidates = [*renamed, find_name(own, name) or name]
-    return next((column for column in candidates if column in own), candidates[0])
+def describe_entry(entry: Entry) -> str:
+    """Return what a custodian's lists call a column."""
+    return entry.title if entry.title == entry.column else f"{entry.title} ({entry.column})"
 
 
-def _in_words(declared: ColumnSettings) -> dict[str, str]:
-    """Return what settings do to values and rows; the names that they give show in what is chosen."""
-    return {
-        name: setting_in_words(replace(setting, name=""))
-        for name, setting in declared.items()
-        if setting.converts or setting.values or setting.missing or setting.keep
-    }
+def _level_choices(entry: Entry, wanted: WantedColumn) -> dict[str, dict[str, str]]:
+    words = {AN_EVENT: {"0": "no event", "1": "the event"}, A_FLAG: {"0": "no", "1": "yes"}}
+    labels = words.get(wanted.expects, {level: level for level in wanted.choices})
+    choices = {}
+    for code, level in entry.codes.items():
+        may_stay = wanted.table != STATISTICS and wanted.levels and level not in labels
+        choices[code] = labels | ({level: "another level"} if may_stay else {}) | {"": "a missing value"}
+    return choices

@@ -14,6 +14,7 @@ from fastapi import Request
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.studies.disclosing import naming_offer
 from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
@@ -21,9 +22,11 @@ from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS
-from ledgerfed.sdk.datasets import OUTCOMES
+from ledgerfed.sdk.codebook.entries import OUTCOMES
+from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.draft_data import drafted_columns, event_mapping
 from ledgerfed.sdk.drafts import TASKS, SavedDraft
-from ledgerfed_api.pages.mapping_form import MappingRow, mapping_rows
+from ledgerfed_api.pages.mapping_form import MappingRow, describe_entry, mapping_rows
 from ledgerfed_api.site_desk import SiteDesk
 
 
@@ -38,8 +41,11 @@ class ReviewForm:
         copies_rows: whether the study keeps the rows as they are signed.
         data: the chosen data set, of the `data_sets` that are offered.
         trouble: why nothing can be checked, if so.
+        codebook_page: where the data set's codebook is confirmed, with the way back to this page.
+        needs_codebook: whether that has yet to be done.
         mapping: a row for each of the study's columns.
-        columns: the site's, among which a study without such rows has its roles chosen.
+        roles: for each role that a column has in the study, its label and the heading that is preselected.
+        columns: the label of each column that may have a role, by its heading.
         exposed: by member, the earlier study whose difference from this one shows its figures.
         naming_offer: what the site's consent to be named would open; empty if it cannot be given.
         trained_in: the risk study whose files a validation takes if no data set is chosen.
@@ -56,7 +62,10 @@ class ReviewForm:
     data_sets: Sequence[str] = ()
     trouble: str = ""
     mapping: Sequence[MappingRow] = ()
-    columns: Sequence[str] = ()
+    codebook_page: str = ""
+    needs_codebook: bool = False
+    roles: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    columns: Mapping[str, str] = field(default_factory=dict)
     exposed: Mapping[str, str] = field(default_factory=dict)
     naming_offer: str = ""
     trained_in: str | None = None
@@ -76,7 +85,11 @@ def draft_review(site: SiteDesk, draft: SavedDraft) -> ReviewForm:
         naming_offer=WHAT_NAMING_OPENS if draft.task == STATISTICS else "",
     )
     try:
-        return replace(form, mapping=mapping_rows(site.data(draft.data), draft.wanted(site.home)))
+        data = site.data(draft.data)
+        if (form := _with_codebook(form, data, f"/drafts/{draft.name}")).needs_codebook:
+            return form
+        rows = mapping_rows(data, drafted_columns(draft, data), site.query, event_mapping(draft, data))
+        return replace(form, mapping=rows)
     except LedgerFedError as error:
         return replace(form, trouble=str(error))
 
@@ -114,11 +127,32 @@ def approval_review(request: Request, study: StudySummary, record: StudyRecord) 
         why = "This study runs code on your server, so your IT approves it, in a terminal"
         return replace(form, trouble=f"{why}. You can decline it here.")
     if not data_sets and not trained_in:
-        return replace(form, trouble="This site has no data set yet; your IT declares one in site.toml.")
+        return replace(form, trouble="This site has no data set yet; ask your IT to declare one.")
     if not chosen:
         return form
     try:
-        rows = mapping_rows(site.data(chosen), wanted_by(record))
-        return replace(form, mapping=rows, columns=() if rows else site.data(chosen).headings(OUTCOMES))
+        data = site.data(chosen)
+        if (form := _with_codebook(form, data, f"/studies/{quote(study.name)}")).needs_codebook:
+            return form
+        wanted = wanted_by(record)
+        return _with_roles(replace(form, mapping=mapping_rows(data, wanted, site.query)), data, wanted)
     except LedgerFedError as error:
         return replace(form, trouble=str(error))
+
+
+def _with_codebook(form: ReviewForm, data: SiteData, page: str) -> ReviewForm:
+    address = f"/data/{data.name}/codebook?then={quote(page)}"
+    return replace(form, codebook_page=address, needs_codebook=data.codebook() is None)
+
+
+def _with_roles(form: ReviewForm, data: SiteData, wanted: Sequence[WantedColumn]) -> ReviewForm:
+    """Return the form with the roles that no row of the mapping gives: a plan names all its columns."""
+    codebook = data.codebook()
+    if codebook is None or any(column.table == STATISTICS for column in wanted):
+        return form
+    ids = codebook.id_entry()
+    roles = {"series": ("Patient's or machine's id", ids.column if ids else ""), "time": ("Time", "")}
+    if not wanted:
+        roles = {"target": ("What to forecast", ""), "time": ("Time", ""), "series": ("Series", "")}
+    columns = {entry.column: describe_entry(entry) for entry in codebook.of_table(OUTCOMES)}
+    return replace(form, roles=roles, columns=columns)

@@ -19,6 +19,7 @@ from ledgerfed.store.site_record import check_record, entries
 from ledgerfed.store.study_folders import is_study
 from ledgerfed_api import site_schemas as schemas
 from ledgerfed_api.access import person_of, require_own_page
+from ledgerfed_api.codebook_schemas import ListedEntry
 from ledgerfed_api.guarded_route import GuardedRoute
 from ledgerfed_api.paging import PageAsked, WholeAsked, cut_list
 from ledgerfed_api.person import Credential
@@ -34,7 +35,7 @@ else:
     SiteDesk = Any  # the SDK is loaded by the first such request
 
 
-def require_role(request: Request, role: Role) -> None:
+def require_role(request: Request, role: Role, *, is_counted: bool = True) -> None:
     """Raise unless the site has people, and the request's has this role and has meant to send it."""
     if request.app.state.setup is None or is_study(request.app.state.desk.settings.workspace):
         raise NotFoundError(
@@ -45,14 +46,14 @@ def require_role(request: Request, role: Role) -> None:
         require_own_page(request)
     if not (person.may_sign if role is Role.CUSTODIAN else person.may_draft):
         raise ForbiddenError(f"this takes the role {role}; ask your site's IT for it")
-    if request.method != "GET":
+    if request.method != "GET" and is_counted:
         request.app.state.rate_limit.count(person.in_record, time.monotonic())
 
 
-def router_for(role: Role) -> APIRouter:
+def router_for(role: Role, most_bytes: int = MOST_BYTES) -> APIRouter:
     """Return a router whose routes take this role."""
     admit: Callable[[Request], None] = lambda request: require_role(request, role)  # noqa: E731
-    limits = {"most_bytes": MOST_BYTES, "remedy": "send a shorter plan or mapping", "admit": admit}
+    limits = {"most_bytes": most_bytes, "remedy": "send a shorter plan or mapping", "admit": admit}
     return APIRouter(prefix="/v1", tags=["site"], route_class=type(f"Of{role.name}", (GuardedRoute,), limits))
 
 
@@ -77,8 +78,10 @@ def list_datasets(site: Site, desk: DeskOf, asked: WholeAsked) -> schemas.DataSe
 
 @of_researchers.get("/datasets/{name}", summary="A data set's columns")
 def get_dataset(site: Site, name: Name) -> schemas.DataSetColumns:
-    """For researchers: the names and kinds of its columns, and none of its values."""
-    return schemas.DataSetColumns(**_about(site, name), tables=site.columns(name))
+    """For researchers: what its codebook lists, and none of its values."""
+    codebook = site.data(name).codebook()
+    listed = None if codebook is None else [*map(ListedEntry.of, codebook.listed(None))]
+    return schemas.DataSetColumns(**_about(site, name), tables=site.columns(name), codebook=listed)
 
 
 @of_custodians.post("/drafts/{name}/check", summary="Check a draft against its data set")
@@ -134,7 +137,10 @@ def remove_from_study(site: Site, name: Name, lost: schemas.Members) -> schemas.
 @of_custodians.post("/studies/{name}/close", summary="Vote to close a study")
 def close_study(site: Site, name: Name, closure: schemas.Closure) -> schemas.Outcome:
     """For custodians. A proposer withdraws its proposal so; nothing is erased."""
-    return site.act(name, "close", closure, lambda study: study.close(closure.reason))
+    wait = site.site.studies[name].status.wait
+    is_overdue = wait is not None and wait.until <= time.time()
+    action = "close alone" if is_overdue else "close"  # after a vote in vain, it is no repetition
+    return site.act(name, action, closure, lambda study: study.close(closure.reason))
 
 
 @of_custodians.get("/record", summary="Who signed or downloaded what")

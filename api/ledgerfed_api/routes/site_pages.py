@@ -16,8 +16,9 @@ from ledgerfed_api.pages.rendering import PageRoute, rendered
 from ledgerfed_api.paging import PageAsked
 from ledgerfed_api.readers import Role
 from ledgerfed_api.record_schemas import KeptHead
+from ledgerfed_api.routes.codebooks import Then
 from ledgerfed_api.routes.parameters import DeskOf
-from ledgerfed_api.routes.site import data_sets, get_record, require_role, site_desk
+from ledgerfed_api.routes.site import Name, data_sets, get_record, require_role, site_desk
 
 router = APIRouter(route_class=PageRoute, tags=["dashboard"], default_response_class=HTMLResponse)
 Chosen = Annotated[str, Query(max_length=200, description="A name that the page offers", examples=["stroke"])]
@@ -25,15 +26,22 @@ Chosen = Annotated[str, Query(max_length=200, description="A name that the page 
 
 @router.get("/data", summary="Page: the data sets")
 def show_data(request: Request, data: Chosen = "") -> Response:
-    """For researchers: the site's data sets, and the columns of one."""
+    """For researchers: the site's data sets, and what the codebook of one lists."""
     require_role(request, Role.RESEARCHER)
     site = site_desk(request)
-    context = {
-        "sets": data_sets(site),
-        "chosen": data,
-        "tables": site.columns(data) if data else {},
-    }
-    return site_page(request, "data.html", context)
+    if data:
+        site.data(data)
+    codebooks = {name: data_set.codebook() for name, data_set in site.site.datasets.items()}
+    return site_page(request, "data.html", {"sets": data_sets(site), "chosen": data, "codebooks": codebooks})
+
+
+@router.get("/data/{name}/codebook", summary="Page: confirm a codebook")
+def show_codebook(request: Request, name: Name, then: Then = "") -> Response:
+    """For custodians: a form with an entry for each column, beside what the rows hold."""
+    from ledgerfed_api.pages.codebook_form import codebook_form
+
+    require_role(request, Role.CUSTODIAN)
+    return site_page(request, "codebook.html", codebook_form(site_desk(request).data(name)) | {"then": then})
 
 
 @router.get("/record", summary="Page: the site's record")

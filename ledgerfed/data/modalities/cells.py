@@ -113,6 +113,12 @@ def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
     return Cells(numbers[codes], codes, texts, words, doubt or read.doubt, note, marks, limits)
 
 
+def quartiles_of(numbers: Floats) -> tuple[float, ...]:
+    """Return the least finite number, the three quartiles and the largest; nothing if there is none."""
+    finite = numbers[np.isfinite(numbers)]
+    return tuple(np.quantile(finite, [0, 0.25, 0.5, 0.75, 1]).tolist()) if len(finite) else ()
+
+
 def has_stand_ins(cells: Iterable[str]) -> bool:
     """Return whether any cell is a mark or a limit, as `Cells` calls them, or such as 3+ or UNK."""
     return any(

@@ -7,6 +7,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from functools import partial
@@ -164,9 +165,14 @@ def _recoded(cells: pd.Series, setting: ColumnSetting, chosen: Flags) -> pd.Seri
 
     codes, texts = coded(cells)
     others = {plain(written): read for written, read in setting.values}
-    read = np.array([others.get(plain(text), text) for text in texts], dtype=object)
+    read = np.array([others.get(plain(text), others.get(_with_point(text), text)) for text in texts], object)
     found = np.where(chosen, read[codes], texts[codes])
     return pd.Series(found, cells.index, dtype=object).mask(found == "")
+
+
+def _with_point(text: str) -> str:
+    """Return a code such as 1,0 as a column of numbers spells it; 1,000 could be a thousand, and stays."""
+    return label(text.replace(",", ".")) if re.fullmatch(r"-?\d+,\d\d?", text) else plain(text)
 
 
 def _converted(

@@ -10,6 +10,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.sdk.codebook.aliases import Alias
+
 OUTCOMES: Final = "outcomes"
 """The name of a data set's main table; a folder's other tables are named after their files."""
 
@@ -34,10 +37,11 @@ class Entry:
         name: what plans and formulas call it.
         kind: what it holds.
         label: what people call it, such as "Systolic blood pressure"; it may be empty.
-        unit: that of a number, after any conversion in IT's column settings; it may be empty.
+        unit: that of a number as it is written, before any conversion of IT's; it may be empty.
         codes: a category's level for each value as it is written. Several values may share a level.
         missing: the values, as they are written, that stand for a missing one.
         is_listed: whether researchers see it.
+        aliases: how it was read for studies whose names, levels or units differ from these.
     """
 
     table: str = OUTCOMES
@@ -49,6 +53,7 @@ class Entry:
     codes: Mapping[str, str] = field(default_factory=dict)
     missing: tuple[str, ...] = ()
     is_listed: bool = True
+    aliases: tuple[Alias, ...] = ()
 
     @property
     def title(self) -> str:
@@ -63,12 +68,34 @@ class Entry:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Codebook:
-    """A data set's `entries`, as a custodian has confirmed them at a Unix `time`."""
+    """A data set's `entries`, as a custodian has confirmed them at a Unix `time`.
+
+    Until then, it has only the columns that the site has signed with a mapping.
+    """
 
     entries: tuple[Entry, ...] = ()
     confirmed_by: str = ""
     time: int = 0
 
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether a custodian has confirmed it."""
+        return bool(self.time)
+
+    def of_table(self, table: str) -> tuple[Entry, ...]:
+        """Return all entries of the table that a study calls so."""
+        return tuple(entry for entry in self.entries if entry.table == own_table(table))
+
+    def id_entry(self, table: str = OUTCOMES) -> Entry | None:
+        """Return the entry of a table's ids, if it has exactly one."""
+        ids = [entry for entry in self.of_table(table) if entry.kind is ColumnKind.ID]
+        return ids[0] if len(ids) == 1 else None
+
     def listed(self, table: str | None = OUTCOMES) -> tuple[Entry, ...]:
         """Return the entries of a table that researchers see; with None, those of all tables."""
         return tuple(entry for entry in self.entries if entry.is_listed and table in (None, entry.table))
+
+
+def own_table(table: str) -> str:
+    """Return a data set's name for the table that a study calls so."""
+    return OUTCOMES if table == STATISTICS else table

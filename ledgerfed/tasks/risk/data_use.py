@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from ledgerfed.data.modalities.named import named_in
+from ledgerfed.data.modalities.named import named_in, names_of
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, columns_read, modality_reads
-from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, WantedColumn
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
@@ -43,12 +43,16 @@ def reads(basis: RiskBasis) -> tuple[Read, ...]:
 def wanted_columns(basis: RiskBasis) -> tuple[WantedColumn, ...]:
     """Return the outcome, and the columns that the basis names of each table."""
     own = own_encoding(basis.encodings)
-    named = (
-        WantedColumn(OUTCOMES if one is own else one.name, name)
-        for one in basis.encodings
-        for name in named_in(one.settings)
-    )
-    return WantedColumn(OUTCOMES, basis.outcome, "1 for the event, 0 for none"), *named
+    wanted = [WantedColumn(OUTCOMES, basis.outcome, AN_EVENT)]
+    for encoding in basis.encodings:
+        table = OUTCOMES if encoding is own else encoding.name
+        levels, flags = encoding.settings.get("levels"), names_of(encoding.settings.get("flags")) or ()
+        for name in named_in(encoding.settings):
+            own_levels = tuple(names_of(levels.get(name)) or ()) if isinstance(levels, Mapping) else ()
+            wanted.append(
+                WantedColumn(table, name, A_FLAG if name in flags else ", ".join(own_levels), own_levels)
+            )
+    return tuple(wanted)
 
 
 def patients(site: Site, basis: RiskBasis) -> Patients:

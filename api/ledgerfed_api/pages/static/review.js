@@ -1,15 +1,15 @@
 // Shows what a check has found, and keeps its hash for the signature until anything that was checked is changed.
-export const element = (name, text = "", className = "") => Object.assign(document.createElement(name), { textContent: text, className });
-const FOLDED_LINES = 6; // a longer list under one heading, such as the settings, opens on a click
+import { element, ownValues } from "./own-values.js";
 
-function countsInWords(count) {
-  if (!count.rows) return count.problem ?? "";
-  return `${count.missing} of ${count.rows} missing` + (count.outside ? `, ${count.outside} not allowed` : "");
-}
+export { element };
+const FOLDED_LINES = 6; // a longer list under one heading, such as the settings, opens on a click
 
 function facts(pairs, className) {
   const list = element("dl", "", className);
-  for (const [term, text] of pairs) list.append(element("dt", term, "free"), element("dd", text));
+  for (const [term, parts] of pairs) {
+    list.append(element("dt", term, "free"));
+    list.appendChild(element("dd")).append(...parts);
+  }
   return list;
 }
 
@@ -31,22 +31,29 @@ function noteList(notes) {
   return list;
 }
 
+function verdict(check) {
+  if (!check.fits) return element("p", check.problem, "bad");
+  const doubted = check.columns.filter(count => count.doubt).map(count => count.name);
+  if (doubted.length) return element("p", `The data fit, but check the unit of ${doubted.join(", ")} before you sign.`, "wait");
+  return element("p", "The data fit. Compare your values with what the study asks for, and then sign.", "good");
+}
+
 export function showCheck(form, check) {
   const findings = form.querySelector("#findings");
   const counts = new Map(check.columns.map(count => [`${count.table}/${count.name}`, count]));
   for (const cell of form.querySelectorAll("[data-counts]")) {
     const count = counts.get(cell.dataset.counts);
-    cell.replaceChildren(element("small", count ? countsInWords(count) : "not counted", count?.problem ? "bad" : ""));
+    cell.replaceChildren(...(count ? ownValues(count, cell.dataset) : [element("small", "not counted")]));
     counts.delete(cell.dataset.counts);
   }
-  form.querySelector("output").append(element("p", check.problem ?? "The data fit. Read what follows, and then sign.", check.fits ? "good" : "bad"));
+  form.querySelector("output").append(verdict(check));
   if (check.brief.length && !document.getElementById("brief")) { // a draft's five lines follow from the data
-    const brief = facts(check.brief.map(line => [line.question, line.answer]), "facts brief");
+    const brief = facts(check.brief.map(line => [line.question, [line.answer]]), "facts brief");
     brief.id = "brief";
     brief.classList.toggle("weakened", check.weakened.length > 0);
     findings.append(brief);
   }
-  if (counts.size) findings.append(element("h3", "Your values"), facts([...counts.values()].map(count => [count.name, countsInWords(count)]), "facts brief"));
+  if (counts.size) findings.append(element("h3", "Your values"), facts([...counts.values()].map(count => [count.name, ownValues(count)]), "facts brief"));
   if (check.notes.length) findings.append(element("h3", "Notes"), noteList(check.notes));
   form.elements.checked.value = check.checked;
   form.querySelector("[data-after-check]").disabled = !check.fits;
@@ -60,16 +67,34 @@ export function forgetCheck(form) {
   for (const cell of form.querySelectorAll("[data-counts]")) cell.replaceChildren(element("small", "not checked yet"));
 }
 
-function showSettingsOfIT() {
-  for (const part of document.querySelectorAll("[data-of-column]")) {
-    part.hidden = part.dataset.ofColumn !== part.closest("[data-row]").querySelector("select").value;
+// The codebook says how another column would be read, so the node makes that part of the row anew.
+async function showReading(choice) {
+  const row = choice.closest("tr"), reading = row.querySelector("[data-reading]"), column = choice.value;
+  reading.replaceChildren();
+  if (!column) return;
+  const address = new URL(location);
+  address.searchParams.set("row", row.dataset.place);
+  address.searchParams.set("column", column);
+  choice.setCustomValidity("Wait until this column's codes are shown.");
+  try {
+    const answer = await fetch(address, { headers: { Accept: "text/html" } });
+    const fresh = new DOMParser().parseFromString(await answer.text(), "text/html").querySelector(`#${row.id} [data-reading]`);
+    if (choice.value !== column) return; // a later choice has its own request
+    if (!fresh) throw new Error("the study may have moved on, or your session has ended");
+    reading.replaceChildren(...fresh.childNodes);
+  } catch (error) {
+    choice.value = "";
+    reading.append(element("small", `This column could not be looked up: ${error.message}. Choose it again.`, "bad"));
   }
+  choice.setCustomValidity("");
 }
 
 // A refusal stays in sight while it is being corrected; a check that has passed no longer holds.
 function onEdit({ target }) {
-  showSettingsOfIT();
   if (target.form?.elements.checked?.value && !target.closest("[data-only]")) forgetCheck(target.form);
 }
 document.addEventListener("input", onEdit);
-document.addEventListener("change", event => { if (event.target.tagName === "SELECT") onEdit(event); });
+document.addEventListener("change", event => {
+  if (event.target.tagName === "SELECT") onEdit(event);
+  if (event.target.matches("[data-column]")) showReading(event.target);
+});

@@ -25,6 +25,7 @@ _FILES: Final = {
     "port": "port.json outer-ca.pem",
     "site": "policy.toml policy.lock min_cell.accepted patients.lock signing.keyed",
     "people": "site.toml record.jsonl record.head record.lock mail.json releases.json releases.lock",
+    "codebooks": "codebooks.lock",
     "newcomers": "guests.json guests.lock door.json doors.json peers.txt",
     "votes": "votes.json votes.lock motions.json handovers.json",
     "chain": "chain.url chain.behind chain.place chain.vote chain.waiver deployments.sent block.seconds",
@@ -44,6 +45,7 @@ _FOLDERS: Final = (
     "patients",
     "drafts",
     "mappings",
+    "codebooks",
     "studies",
     ENCODINGS,
 )

@@ -5,12 +5,12 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-import codecs
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 from ledgerfed.data.tables.source import Source
+from ledgerfed.files import written_text
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.studies.check_hash import rows_hash, settings_path
@@ -44,7 +44,5 @@ def about_data(home: Path, source: Source, modalities: Mapping[str, str]) -> dic
     )
     entry = {"data": next(names, "a table without a name"), "rows": rows_hash(source, modalities)}
     if (settings := settings_path(source)) is not None and settings.is_file():
-        written = settings.read_bytes()
-        is_wide = written.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-        entry["mapping"] = written.decode("utf-16" if is_wide else "utf-8-sig", "replace")
+        entry["mapping"] = written_text(settings.read_bytes(), "replace")
     return entry

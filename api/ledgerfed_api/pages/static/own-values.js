@@ -1,0 +1,35 @@
+// Shows a site's own counts and quartiles of one column, beside the study's range.
+export const element = (name, text = "", className = "") => Object.assign(document.createElement(name), { textContent: text, className });
+const readable = number => number.toLocaleString("en", { maximumSignificantDigits: Math.abs(number) < 1000 ? 3 : 7, maximumFractionDigits: 6 });
+const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+// A box plot whose width is the study's range; values beyond that end at its edge.
+function boxPlot([least, lower, median, upper, most], [low, high]) {
+  const plot = element("div", "", "box-plot"), track = plot.appendChild(element("div", "", "track"));
+  const percent = value => 100 * Math.min(1, Math.max(0, (value - low) / (high - low)));
+  for (const [part, from, to] of [["whisker", least, most], ["box", lower, upper], ["median", median, median]]) {
+    const bar = track.appendChild(element("span", "", part));
+    bar.style.left = `${percent(from)}%`;
+    bar.style.width = `${percent(to) - percent(from)}%`;
+  }
+  plot.append(element("small", readable(low)), element("small", readable(high)));
+  plot.ariaHidden = "true";
+  return plot;
+}
+
+export function ownValues(count, { bounds, unit } = {}) {
+  const parts = [];
+  if (count.quartiles.length) {
+    const [least, lower, median, upper, most] = count.quartiles.map(readable);
+    parts.push(element("p", `Median ${median}${unit ? " " + unit : ""}, quartiles ${lower} and ${upper}; from ${least} to ${most}`));
+    if (bounds) parts.push(boxPlot(count.quartiles, JSON.parse(bounds)));
+  }
+  const levels = Object.entries(count.levels).map(([level, rows]) => `${level}: ${rows.toLocaleString("en")}`);
+  if (levels.length) parts.push(element("p", levels.join(" · ")));
+  if (count.rows) {
+    const outside = count.outside ? `, ${count.outside} not allowed` : "";
+    parts.push(element("small", `${count.missing} of ${count.rows} missing${outside}`, count.problem ? "bad" : ""));
+  } else if (count.problem) parts.push(element("small", count.problem, "bad"));
+  if (count.doubt) parts.push(element("p", sentence(count.doubt), "doubt"));
+  return parts;
+}

@@ -1,0 +1,104 @@
+"""A custodian reads and confirms a data set's codebook.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Annotated
+
+from fastapi import Query, Request
+
+from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed_api.access import person_of
+from ledgerfed_api.below_path import top_of
+from ledgerfed_api.codebook_schemas import NewCodebook, OwnCodebook, OwnEntry
+from ledgerfed_api.readers import Role
+from ledgerfed_api.routes.site import Name, Site, router_for
+
+if TYPE_CHECKING:
+    from ledgerfed.sdk.codebook.entries import Codebook, Entry
+
+router = router_for(Role.CUSTODIAN, most_bytes=1 << 22)
+Then = Annotated[
+    str,
+    Query(
+        pattern=r"^(/(studies|drafts)/[\w%~-][\w.%~-]*)?$",
+        max_length=300,
+        description="The study's or draft's page to which the answer leads",
+        examples=["/studies/aspirin"],
+    ),
+]
+
+
+@router.get("/datasets/{name}/codebook", summary="A data set's codebook, to be confirmed")
+def get_codebook(request: Request, site: Site, name: Name) -> OwnCodebook:
+    """For custodians. It reads the rows, and suggests an entry for each column that has no confirmed one."""
+    data = site.data(name)
+    try:
+        suggestion = data.suggest_codebook()
+    except LedgerFedError as error:
+        raise InvalidValueError(f"the data set {name!r} cannot be read: {error}") from error
+    page = f"{top_of(request.scope)}/data/{name}/codebook"
+    return _present(suggestion.entries, data.codebook(), suggestion.notes, page)
+
+
+@router.post("/datasets/{name}/codebook", summary="Confirm a data set's codebook")
+def confirm_codebook(
+    request: Request, site: Site, name: Name, given: NewCodebook, then: Then = ""
+) -> OwnCodebook:
+    """For custodians. It holds for later signatures, and changes no study that the site has approved."""
+    from ledgerfed.sdk.codebook.confirmation import EntryError
+    from ledgerfed.sdk.drafts import FieldError, about_field
+
+    data = site.data(name)
+    with about_field("entries"):
+        try:
+            codebook = data.confirm(map(_read_entry, given.entries), person_of(request).in_record)
+        except EntryError as error:
+            raise FieldError(str(error), "entries", str(error.position), error.field) from error
+    page = f"{then}?data={name}#review" if then else f"/data?data={name}"
+    return _present(codebook.entries, codebook, (), top_of(request.scope) + page)
+
+
+def _read_entry(given: OwnEntry) -> Entry:
+    from ledgerfed.sdk.codebook.entries import ColumnKind, Entry
+
+    return Entry(
+        table=given.table,
+        column=given.column,
+        name=given.name.strip(),
+        kind=ColumnKind(given.kind),
+        label=given.label.strip(),
+        unit=given.unit.strip(),
+        codes={code: level.strip() for code, level in given.codes.items()},
+        missing=tuple(dict.fromkeys(given.missing)),
+        is_listed=given.listed,
+    )
+
+
+def _present(
+    entries: Sequence[Entry], stored: Codebook | None, notes: Sequence[str], page: str
+) -> OwnCodebook:
+    shown = [
+        OwnEntry.model_construct(  # a suggestion may have longer codes than a request
+            table=entry.table,
+            column=entry.column,
+            name=entry.name,
+            kind=entry.kind.value,
+            label=entry.label,
+            unit=entry.unit,
+            codes=dict(entry.codes),
+            missing=[*entry.missing],
+            listed=entry.is_listed,
+        )
+        for entry in entries
+    ]
+    return OwnCodebook(
+        entries=shown,
+        confirmed_by=stored.confirmed_by if stored else None,
+        time=stored.time if stored else None,
+        notes=[*notes],
+        page=page,
+    )

@@ -1,0 +1,110 @@
+"""Checks the entries that a custodian confirms, and decides which earlier aliases still hold beside them.
+
+Rules:
+- a table's entries have different names, and each describes another of its columns;
+- a code stands for one level, or for a missing value;
+- an alias stays unless the new entry reads one of the earlier codes otherwise, or names another unit: so a
+  corrected codebook also corrects the next study's mapping. Missing codes are then the entry's alone.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.data.modalities.source import plain
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.sdk.codebook.aliases import Alias
+from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
+from ledgerfed.sdk.codebook.suggestion import as_name, is_name
+from ledgerfed.sdk.codebook.units import find_conversion, unit_in_name
+
+_TIMES: Final = "ds"
+
+
+class EntryError(InvalidValueError):
+    """The entry at this `position` has a mistake in that `field`."""
+
+    def __init__(self, message: str, position: int, field: str) -> None:
+        super().__init__(message)
+        self.position, self.field = position, field
+
+
+def require_valid_entries(entries: Sequence[Entry], columns: Collection[tuple[str, str]]) -> None:
+    """Raise EntryError unless the entries describe some of the `columns`, each a table and a heading."""
+    for position, entry in enumerate(entries):
+        for field, message in _mistakes(entry, entries[:position], columns):
+            raise EntryError(message, position, field)
+
+
+def confirm_entries(before: Codebook, entries: Sequence[Entry], person: str, time: int) -> Codebook:
+    """Return the codebook of these entries, with the aliases that they do not overrule."""
+    earlier = {(entry.table, entry.column): entry for entry in before.entries}
+    kept_names = {(entry.table, entry.column, plain(entry.name)) for entry in before.entries}
+    renamed = [entry for entry in entries if (entry.table, entry.column, plain(entry.name)) not in kept_names]
+    confirmed = []
+    for entry in entries:
+        old = earlier.get((entry.table, entry.column))
+        taken = {plain(other.name) for other in renamed if other.table == entry.table and other is not entry}
+        aliases = old.aliases if old is not None and _agrees(old, entry) else ()
+        kept = [_beside(alias, entry) for alias in aliases if plain(alias.mapped.name) not in taken]
+        confirmed.append(replace(entry, aliases=tuple(kept)))
+    return Codebook(entries=tuple(confirmed), confirmed_by=person, time=time)
+
+
+def _mistakes(
+    entry: Entry, others: Sequence[Entry], columns: Collection[tuple[str, str]]
+) -> Iterator[tuple[str, str]]:
+    """Yield the field and the message of each mistake in an entry that follows `others`."""
+    others = [other for other in others if other.table == entry.table]
+    if (entry.table, entry.column) not in columns:
+        yield "column", f"{entry.table} has no column {entry.column!r}; load the codebook anew"
+    if any(other.column == entry.column for other in others):
+        yield "column", f"{entry.column!r} is described twice; leave one out"
+    if not is_name(entry.name):
+        yield "name", f"a name has letters, digits and _, got {entry.name!r}; write {as_name(entry.name)}"
+    if entry.column == _TIMES and entry.name != _TIMES:
+        yield (
+            "name",
+            f"{_TIMES!r} has the times by which tables are joined; keep that name, and give it a label",
+        )
+    for other in others:
+        if plain(other.name) == plain(entry.name):
+            yield "name", f"{other.column!r} has the name {entry.name!r} too; give one of them another"
+    if entry.kind is not ColumnKind.CATEGORY and entry.codes:
+        yield "kind", f"{entry.column!r} has levels, and only a category can; make it one, or leave them out"
+    if entry.kind is not ColumnKind.NUMBER and entry.unit:
+        yield "unit", f"{entry.column!r} has a unit, and only a number can; make it one, or leave that out"
+    if entry.kind is ColumnKind.CATEGORY and not entry.codes:
+        yield "kind", f"the category {entry.column!r} has no level; name its codes, or choose another kind"
+    levels = {plain(code): "a missing value" for code in ("", *entry.missing)}
+    spellings: dict[str, str] = {}
+    for code, level in entry.codes.items():
+        if not level.strip():
+            yield "codes", f"the code {code!r} of {entry.column!r} has no level; name one, or mark it missing"
+        if (other_level := levels.setdefault(plain(code), repr(level))) != repr(level):
+            yield (
+                "codes",
+                f"{code!r} of {entry.column!r} stands for both {other_level} and {level!r}; keep one",
+            )
+        if (spelling := spellings.setdefault(plain(level), level)) != level:
+            yield "codes", f"{entry.column!r} has the levels {spelling!r} and {level!r}; spell them alike"
+
+
+def _agrees(old: Entry, new: Entry) -> bool:
+    has_same_codes = all(new.codes.get(code, level) == level for code, level in old.codes.items())
+    has_same_codes &= not any(code in new.codes for code in old.missing)
+    return has_same_codes and old.unit in ("", new.unit)
+
+
+def _beside(alias: Alias, entry: Entry) -> Alias:
+    """Return an alias without what the entry now says: missing codes, and a conversion of known units."""
+    codes = {code: level for code, level in alias.mapped.codes.items() if level or code in entry.codes}
+    mapped = replace(alias.mapped, codes=codes, missing=())
+    units = [wanted.unit or unit_in_name(wanted.name) for wanted in alias.made_for]
+    if entry.unit and any(unit and find_conversion(entry.unit, unit) for unit in units):
+        mapped = replace(mapped, factor=1.0, offset=0.0, own_unit=False)
+    return replace(alias, mapped=mapped)

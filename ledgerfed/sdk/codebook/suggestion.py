@@ -1,0 +1,211 @@
+"""Suggests a codebook's entry for each column, for a custodian to correct.
+
+Rules:
+- a confirmed entry stays as it is, and gains the codes that are new in the rows;
+- IT's column settings, and the mappings that the site has signed, come before any guess;
+- words, and whole numbers with few values, are a category; a heading such as `patient_id` names ids;
+- free text is not listed, nor a category most of whose values are rare: they could name patients;
+- a unit is suggested only if the heading ends in it.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import count
+from keyword import iskeyword
+from math import isnan
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.cells import MARKS, NO_LEVEL
+from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
+from ledgerfed.data.modalities.id_columns import ID_HEADINGS
+from ledgerfed.data.modalities.labels import label, listed
+from ledgerfed.data.modalities.missing_words import may_be_code
+from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.missing_codes import codes_among
+from ledgerfed.data.tables.numbers import DOTS
+from ledgerfed.data.tables.table import Table
+from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
+from ledgerfed.sdk.codebook.survey import ColumnSurvey, lacks_headings, shown_headings, survey_table
+from ledgerfed.sdk.codebook.units import unit_in_name
+from ledgerfed.tasks.statistics.levels import number_of
+
+_FEW_NUMBERS: Final = 5
+"""Whole numbers with at most so many values are taken for codes, as Table 1 takes them."""
+_FEW_WORDS: Final = 30
+_RARE: Final = 5
+"""A value in fewer rows could point to a patient, as a smaller count in a released table does."""
+_MOSTLY: Final = 0.8
+"""A column with this share of numbers holds numbers, and its words stand for missing ones."""
+_LONGEST_NAME: Final = 40
+_NO_HEADINGS: Final = (
+    "the first line of {table} seems to be a patient, and no line of names. No study would read that "
+    "patient; ask your IT to add a line of names"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Suggestion:
+    """What a custodian starts from.
+
+    Attributes:
+        entries: one for each column.
+        surveys: what each entry's column holds, in the same order.
+        declared: IT's column settings of each, in the same order.
+        notes: what has changed since the codebook was confirmed, and doubts about a table.
+    """
+
+    entries: tuple[Entry, ...]
+    surveys: tuple[ColumnSurvey, ...]
+    declared: tuple[ColumnSetting, ...]
+    notes: tuple[str, ...]
+
+
+def suggest_codebook(
+    tables: Mapping[str, Table], declared: Mapping[str, ColumnSettings], stored: Codebook
+) -> Suggestion:
+    """Return an entry for each column of the tables, by IT's `declared` settings and the `stored` entries."""
+    earlier = {(entry.table, plain(entry.column)): entry for entry in stored.entries}
+    entries, surveys, settings, notes = [], [], [], []
+    for name, table in tables.items():
+        headings = shown_headings(table)
+        if lacks_headings(table):
+            notes.append(_NO_HEADINGS.format(table="the table" if len(tables) == 1 else repr(name)))
+        for survey in survey_table(name, table):
+            setting = declared[name].get(survey.column, ColumnSetting())
+            entry = earlier.pop((name, plain(survey.column)), None)
+            if stored.is_confirmed and entry is not None:
+                suggested = replace(_with_new_codes(entry, survey), column=survey.column)
+                if gained := [code for code in suggested.codes if code not in entry.codes]:
+                    notes.append(f"{survey.column!r} has new values: {listed(gained)}")
+            else:
+                named = replace(setting, name=setting.name or headings.get(survey.column, survey.column))
+                suggested = _suggest_entry(survey, named, entry)
+                if stored.is_confirmed:
+                    suggested = replace(suggested, is_listed=False)
+                    notes.append(f"the column {survey.column!r} is new, and not listed yet")
+            entries.append(suggested)
+            surveys.append(survey)
+            settings.append(setting)
+    if stored.is_confirmed:
+        notes += [
+            f"the column {entry.column!r} is gone, and so will be its entry" for entry in earlier.values()
+        ]
+    return Suggestion(
+        entries=_with_distinct_names(entries, stored.entries),
+        surveys=tuple(surveys),
+        declared=tuple(settings),
+        notes=tuple(notes),
+    )
+
+
+def _suggest_entry(survey: ColumnSurvey, setting: ColumnSetting, earlier: Entry | None) -> Entry:
+    """Return an entry by the rows, IT's `setting`, and any `earlier` one from a signed mapping."""
+    recoded = {plain(code): level for code, level in setting.values}
+    missing = [*_likely_missing(survey), *map(label, setting.missing or ())]
+    missing += [code for code, level in setting.values if not level]
+    kind = ColumnKind.CATEGORY if any(recoded.values()) and survey.counts else _likely_kind(survey, missing)
+    name = setting.name
+    if earlier is not None:
+        recoded |= {plain(code): level for code, level in earlier.codes.items()}
+        missing += earlier.missing
+        name = earlier.name
+        if earlier.unit or (earlier.kind is ColumnKind.CATEGORY and survey.counts):
+            kind = earlier.kind
+    codes = {code: recoded.get(plain(code)) or code for code in sorted_codes(survey) if code not in missing}
+    signed_unit = earlier.unit if earlier is not None and not setting.converts else ""
+    is_mostly_rare = 2 * sum(rows < _RARE for rows in survey.counts.values()) > len(survey.counts)
+    return Entry(
+        table=survey.table,
+        column=survey.column,
+        name=as_name(name),
+        kind=kind,
+        label=earlier.label if earlier else "",
+        unit=(unit_in_name(survey.column) or signed_unit) if kind is ColumnKind.NUMBER else "",
+        codes=codes if kind is ColumnKind.CATEGORY else {},
+        missing=tuple(dict.fromkeys(missing)),
+        is_listed=kind is not ColumnKind.TEXT and not (kind is ColumnKind.CATEGORY and is_mostly_rare),
+    )
+
+
+def _with_new_codes(confirmed: Entry, survey: ColumnSurvey) -> Entry:
+    """Return a confirmed entry with the codes that its column has gained since."""
+    if confirmed.kind is not ColumnKind.CATEGORY:
+        return confirmed
+    known = {*map(plain, (*confirmed.codes, *confirmed.missing))}
+    gained = {code: code for code in sorted_codes(survey) if plain(code) not in known}
+    return replace(confirmed, codes={**confirmed.codes, **gained})
+
+
+def _with_distinct_names(entries: Sequence[Entry], confirmed: Collection[Entry]) -> tuple[Entry, ...]:
+    """Return the entries with a number after each name that is taken; a name that somebody chose stays."""
+    chosen = {(entry.table, entry.column) for entry in confirmed}
+    named = list(entries)
+    taken: set[tuple[str, str]] = set()
+
+    def precedence(place: int) -> tuple[bool, bool]:
+        entry = entries[place]
+        return (entry.table, entry.column) not in chosen, entry.name == as_name(entry.column)
+
+    for place in sorted(range(len(entries)), key=precedence):
+        entry = entries[place]
+        names = (entry.name if number == 1 else f"{entry.name}_{number}" for number in count(1))
+        name = next(name for name in names if (entry.table, plain(name)) not in taken)
+        taken.add((entry.table, plain(name)))
+        named[place] = replace(entry, name=name)
+    return tuple(named)
+
+
+def sorted_codes(survey: ColumnSurvey) -> list[str]:
+    """Return a column's different values: numbers ascending, then words; of like spellings, the first."""
+    codes = sorted(
+        survey.counts, key=lambda code: (isnan(number_of(code)), np.nan_to_num(number_of(code)), code)
+    )
+    return [*{plain(code): code for code in reversed(codes)}.values()][::-1]
+
+
+def as_name(heading: str) -> str:
+    """Return a heading as a name that a formula can hold."""
+    name = "_".join(re.findall(r"[^\W_]+", heading))[:_LONGEST_NAME].rstrip("_")
+    if is_name(heading):
+        return heading
+    return name if is_name(name) else f"column_{''.join(filter(str.isascii, name))}".rstrip("_")
+
+
+def is_name(text: str) -> bool:
+    """Return whether a formula can hold a text as a column's name, without quotes."""
+    return text.isidentifier() and not iskeyword(text)
+
+
+def _likely_missing(survey: ColumnSurvey) -> list[str]:
+    numbers = [label(code) for code in codes_among(survey.numbers)]
+    if _holds_numbers(survey):
+        return [*numbers, *filter(may_be_code, survey.words)]
+    marks = NO_LEVEL | DOTS | (frozenset() if "+" in survey.words else MARKS)  # beside +, a - is a result
+    return [*numbers, *(word for word in survey.words if word.lower() in marks)]
+
+
+def _holds_numbers(survey: ColumnSurvey) -> bool:
+    return len(survey.numbers) >= _MOSTLY * (survey.rows - survey.empty)
+
+
+def _likely_kind(survey: ColumnSurvey, missing: Collection[str]) -> ColumnKind:
+    if plain(survey.column) in ID_HEADINGS:
+        return ColumnKind.ID
+    if survey.holds_times:
+        return ColumnKind.DATE
+    codes = [code for code in survey.counts if code not in missing]
+    if codes and not any(letter.isdigit() for code in codes for letter in code):  # yes and no, too
+        return ColumnKind.CATEGORY if len(codes) <= _FEW_WORDS else ColumnKind.TEXT
+    if _holds_numbers(survey) or (codes and not any(isnan(number_of(code)) for code in codes)):
+        are_codes = 0 < len(codes) <= _FEW_NUMBERS and all(number_of(code).is_integer() for code in codes)
+        return ColumnKind.CATEGORY if are_codes else ColumnKind.NUMBER
+    if {*survey.words} <= {*missing}:
+        return ColumnKind.NUMBER
+    return ColumnKind.CATEGORY if 0 < len(codes) <= _FEW_WORDS else ColumnKind.TEXT

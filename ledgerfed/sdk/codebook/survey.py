@@ -1,0 +1,119 @@
+"""What a data set's columns hold, for the custodian who writes its codebook. It may show a patient's value.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.data.modalities.cells import read_cells
+from ledgerfed.data.modalities.labels import coded, labels
+from ledgerfed.data.modalities.long_tables import name_columns, value_column
+from ledgerfed.data.modalities.source import source_of
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.tables.numbers import is_number
+from ledgerfed.data.tables.table import Kind, Table
+from ledgerfed.data.tables.times import is_time
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+MOST_CODES: Final = 200
+"""A category has at most so many codes, and a long table lists at most so many variables."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class ColumnSurvey:
+    """A column, or a variable in the rows of a long table.
+
+    Attributes:
+        table, column: where it stands.
+        rows: its rows, of which so many are `empty`.
+        different: how many different values the others have.
+        counts: the rows of each value, as it is written; none beyond MOST_CODES different ones.
+        numbers: float64 [n], those of its values that are numbers.
+        words: its different values that are none, or MOST_CODES of them.
+        holds_times: whether it is a column of dates or times.
+    """
+
+    table: str
+    column: str
+    rows: int
+    empty: int
+    different: int
+    counts: dict[str, int]
+    numbers: Floats
+    words: tuple[str, ...]
+    holds_times: bool
+
+
+def survey_table(name: str, table: Table) -> Iterator[ColumnSurvey]:
+    """Yield each column of a table; of a long one, also each variable, in place of their names and values."""
+    frame = source_of(table, Path(), (), "").frame
+    naming, values = name_columns(frame.columns), value_column(frame.columns)
+    is_long = len(naming) == 1 and values is not None and table.columns[naming[0]].kind is Kind.TEXT
+    variables = labels(frame[naming[0]]) if is_long else np.empty(0, object)
+    is_long = is_long and len({*variables}) <= MOST_CODES
+    for column in frame.columns:
+        if not is_long or column not in (*naming, values):
+            yield _survey(name, column, frame[column], holds_times=table.columns[column].kind is Kind.TIME)
+    if is_long:
+        for variable in sorted({*variables} - {"", *frame.columns}):
+            yield _survey(name, variable, frame[values][variables == variable], holds_times=False)
+
+
+def lacks_headings(table: Table) -> bool:
+    """Return whether the first line of a table seems to be a row like the others, and no line of names."""
+    alike = []
+    for heading, column in table.columns.items():
+        if column.kind is Kind.TIME:
+            alike.append(is_time(heading))
+        elif column.kind is Kind.NUMBER and np.isfinite(column.values).any():
+            alike.append(is_number(heading) and _is_among(heading, column.values))
+        elif column.kind is Kind.TEXT:
+            alike += [True] if heading in column.cells else []
+    return 2 * sum(alike) > len(alike)
+
+
+def shown_headings(table: Table) -> dict[str, str]:
+    """Return what researchers may hear each column called: by its place, if the table `lacks_headings`."""
+    if not lacks_headings(table):
+        return {heading: heading for heading in table.columns}
+    return {heading: f"column_{place}" for place, heading in enumerate(table.columns, start=1)}
+
+
+def _is_among(heading: str, values: Floats) -> bool:
+    """Return whether a number could be one of a column's; a year above a column of prices could not."""
+    try:
+        number = float(heading.replace(",", "."))
+    except ValueError:  # such as 1,234.5
+        return True
+    low, high = np.nanmin(values), np.nanmax(values)
+    return bool(low - (high - low) <= number <= high + (high - low))
+
+
+def _survey(table: str, column: str, cells: pd.Series, *, holds_times: bool) -> ColumnSurvey:
+    codes, texts = coded(cells)
+    counts = {text: int(rows) for text, rows in zip(texts, np.bincount(codes), strict=False) if rows}
+    empty = counts.pop("", 0)
+    read = None if holds_times else read_cells(cells)
+    numbers = np.empty(0) if read is None or read.labelled else read.numbers
+    is_word = np.isnan(numbers) if len(numbers) else np.full(len(cells), not holds_times)
+    words = [text for text in dict.fromkeys(texts[codes[is_word]]) if text]
+    return ColumnSurvey(
+        table=table,
+        column=column,
+        rows=len(cells),
+        empty=empty,
+        different=len(counts),
+        counts=counts if len(counts) <= MOST_CODES else {},
+        numbers=numbers[np.isfinite(numbers)],
+        words=tuple(words[:MOST_CODES]),
+        holds_times=holds_times,
+    )

@@ -1,0 +1,67 @@
+"""Brings a draft, which speaks in its codebook's names, together with its data set.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.wanted_columns import AN_EVENT, WantedColumn
+from ledgerfed.node.runtime.studies.table_check import wanted_by
+from ledgerfed.protocol.task import FORECAST, RISK
+from ledgerfed.sdk.codebook.entries import OUTCOMES
+from ledgerfed.sdk.data_keywords import Mapped
+from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.drafts import ROLES_OF_COLUMNS, SavedDraft
+from ledgerfed.sdk.mappings import MappedColumn
+
+
+def drafted_columns(draft: SavedDraft, data: SiteData) -> tuple[WantedColumn, ...]:
+    """Return the columns that are settled before any row is read; FieldError: it cannot be proposed."""
+    wanted = draft.wanted(data.home)
+    if draft.task != RISK or data.codebook() is None:
+        return wanted
+    if draft.predecessor is not None:
+        return wanted_by(StudyBook(data.home).named(draft.predecessor))
+    return (WantedColumn(OUTCOMES, draft.settings["target"], AN_EVENT),) if draft.event else ()
+
+
+def event_mapping(draft: SavedDraft, data: SiteData) -> tuple[MappedColumn, ...]:
+    """Return how a risk draft's target becomes 1 for its event; InvalidValueError: it has no such level."""
+    if not draft.event or draft.predecessor is not None:
+        return ()
+    codebook, target = data.codebook(), draft.settings["target"]
+    for entry in codebook.of_table(OUTCOMES) if codebook else ():
+        if entry.name == target and draft.event in entry.levels:
+            codes = {code: str(int(level == draft.event)) for code, level in entry.codes.items()}
+            return (MappedColumn(table=OUTCOMES, name=target, column=entry.column, codes=codes),)
+    raise InvalidValueError(
+        f"the codebook has no level {draft.event!r} of {target!r}; edit the draft, and choose its event again"
+    )
+
+
+def draft_mapping(draft: SavedDraft, data: SiteData, chosen: Mapped) -> tuple[MappedColumn, ...]:
+    """Return what a custodian has `chosen`, completed by the draft's event and the codebook."""
+    named = {(mapped.table, mapped.name) for mapped in chosen or ()}
+    event = [mapped for mapped in event_mapping(draft, data) if (mapped.table, mapped.name) not in named]
+    given = [*(chosen or ()), *event] if event else chosen
+    return data.mapper().map_columns(drafted_columns(draft, data), given)
+
+
+@contextmanager
+def draft_keywords(draft: SavedDraft, data: SiteData) -> Iterator[dict[str, Any]]:
+    """Yield a draft's `keywords`; forecasts read a table as it is written, so theirs name its headings."""
+    codebook = data.codebook()
+    with draft.keywords() as keywords:
+        if draft.task == FORECAST and codebook is not None:
+            headings = {entry.name: entry.column for entry in codebook.of_table(OUTCOMES)}
+            for role in keywords.keys() & {*ROLES_OF_COLUMNS}:
+                keywords[role] = headings.get(keywords[role], keywords[role])
+            if "ignore" in keywords:
+                keywords["ignore"] = tuple(headings.get(name, name) for name in keywords["ignore"])
+        yield keywords

@@ -1,0 +1,267 @@
+"""A codebook is confirmed once, maps later studies, and is all that researchers see. Tables are generated."""
+
+import json
+import re
+from dataclasses import replace
+
+import numpy as np
+import pandas as pd
+import pytest
+from ledgerfed_api import readers
+from ledgerfed_api.readers import Role
+from support.federations.custodian_office import ARM, IN_WEEKS, PLAN, open_office, stays
+
+import ledgerfed as lf
+from ledgerfed.data.tables import sql
+from ledgerfed.sdk.codebook.labels import study_entries
+from ledgerfed.store.site_record import check_record, entries
+
+LOS = {"name": "stay", "label": "Length of stay", "unit": "weeks"}
+GROUP = {"name": "arm", "codes": {"1": "b", "2": "a"}}
+
+
+@pytest.fixture
+def office(tmp_path):
+    with open_office(tmp_path) as opened:
+        opened.write(pd.DataFrame({"LOS": [999, *range(1, 20)], "GRP": [1, 2] * 10}))
+        yield opened
+
+
+def as_researcher(office, path):
+    key = readers.admit(
+        office.home, f"r{len(path)}", replace(readers.EVERYTHING, is_exact=False), Role.RESEARCHER
+    )
+    return office.client.get(path, headers={"Authorization": f"Bearer {key}"})
+
+
+def test_a_codebook_converts_units_and_codes_without_a_mapping(office):
+    office.confirm(LOS=LOS, GRP=GROUP)
+    office.be_asked()
+    stay, arm = office.check()["columns"]
+    assert (stay["quartiles"], stay["missing"]) == ([7, 38.5, 70, 101.5, 133], 1)
+    assert arm["levels"] == {"a": 10, "b": 10}
+    assert office.approve().status_code == 200
+    assert (office.used(), office.used(column="arm")) == ([None, 7], [1, 0])
+    office.be_asked("hours", PLAN.replace("days", "hours"))
+    assert (office.approve("hours").status_code, office.used("hours")) == (200, [None, 168])
+
+
+@pytest.mark.parametrize("mapping", [[], [IN_WEEKS | {"column": "LOS"}], [IN_WEEKS | {"column": "los"}]])
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+def test_no_mapping_gets_round_the_codebook(office, mapping):
+    office.confirm(LOS=LOS, GRP=GROUP)
+    office.be_asked()
+    contradicting = IN_WEEKS | {"column": "LOS", "own_unit": True}
+    assert "takes the factor 7 and not 1" in office.check(mapping=[contradicting])["problem"]
+    assert (office.approve(mapping=mapping).status_code, office.used()) == (200, [None, 7])
+
+
+def test_weeks_that_are_taken_for_days_are_doubted_in_the_check(office):
+    office.be_asked(plan=PLAN.replace("9000", "140"))
+    office.confirm(LOS=LOS | {"unit": "days"}, GRP=GROUP)
+    taken_for_days = office.check()
+    assert "lowest 14 % of the study's range" in taken_for_days["columns"][0]["doubt"]
+    office.confirm(LOS=LOS)
+    assert office.check()["columns"][0]["doubt"] is None
+    assert office.approve(checked=taken_for_days["checked"]).status_code == 409
+
+
+def test_what_the_codebook_cannot_say_is_asked_once(office):
+    codes = {"1": "low, or none", "2": "high"}
+    office.confirm(LOS=LOS | {"name": "los", "unit": "shifts"}, GRP={"name": "arm", "codes": codes})
+    office.be_asked()
+    assert "'GRP' has 'low, or none', 'high'" in office.check()["problem"]
+    stay, arm = IN_WEEKS | {"column": "LOS"}, ARM | {"column": "GRP", "codes": {"1": "a", "2": "b"}}
+    assert "is in days, and 'LOS' in shifts" in office.check(mapping=[stay, arm])["problem"]
+    assert office.approve(mapping=[stay | {"factor": 0.5}, arm]).status_code == 200
+    office.confirm(LOS={"label": "Shifts in hospital"})
+    office.be_asked("again")
+    assert office.approve("again").status_code == 200
+    assert (office.used("again"), office.used("again", "arm")) == ([None, 0.5], [0, 1])
+
+
+@pytest.mark.ci
+def test_a_corrected_codebook_corrects_the_next_mapping_and_no_approved_study(office):
+    office.confirm(LOS=LOS, GRP={"name": "arm", "codes": {"1": "A1", "2": "B1"}})
+    office.be_asked()
+    assert office.approve(mapping=[ARM | {"column": "GRP", "codes": {"1": "a", "2": "b"}}]).status_code == 200
+    office.confirm(LOS={"unit": "days"}, GRP={"codes": {"1": "B1", "2": "A1"}})
+    office.be_asked("again")
+    assert "'GRP' has 'B1', 'A1'" in office.check("again")["problem"]
+    assert (office.used(), office.used(column="arm")) == ([None, 7], [0, 1])
+
+
+@pytest.mark.parametrize("is_of_0_2_0", [True, False])
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+def test_signed_mappings_become_the_suggested_codebook(office, is_of_0_2_0):
+    mapping = [
+        IN_WEEKS | {"column": "LOS", "factor": 7, "missing": [999, 19]},
+        ARM | {"column": "GRP", "codes": {"1": "b", "2": "a"}},
+    ]
+    office.be_asked()
+    office.approve(mapping=mapping)
+    if is_of_0_2_0:
+        (office.home / "codebooks" / "file.json").unlink()
+        (office.home / "mappings" / "file.json").write_text(json.dumps(mapping))
+    stay, arm = (suggested := office.suggested())["entries"]
+    assert (stay["name"], stay["missing"], stay["unit"]) == ("stay", ["999", "19"], "")
+    assert (arm["name"], arm["codes"], suggested["time"]) == ("arm", {"1": "b", "2": "a"}, None)
+    office.confirm()
+    office.be_asked("again")
+    assert office.approve("again").status_code == 200
+    assert (office.used("again"), office.used("again", "arm")) == ([None, 7], [1, 0])
+    office.be_asked("hours", PLAN.replace("days", "hours"))
+    assert office.approve("hours").status_code == 422
+
+
+def test_researchers_see_only_what_is_listed(office):
+    before = as_researcher(office, "/v1/datasets/file").json()
+    assert (before["tables"], before["codebook"]) == ({"outcomes": {}}, None)
+    office.confirm(LOS=LOS | {"listed": False}, GRP=GROUP | {"label": "<b>Arm</b>"})
+    after = as_researcher(office, "/v1/datasets/file?again").json()
+    assert (after["tables"], after["codebook"][0]["levels"]) == ({"outcomes": {"arm": "text"}}, ["b", "a"])
+    page = as_researcher(office, "/data?data=file").text
+    assert "&lt;b&gt;Arm" in page
+    assert not re.search("LOS|GRP|Length of stay", page + json.dumps(after))
+    assert as_researcher(office, "/v1/datasets/file/codebook").status_code == 403
+    assert as_researcher(office, "/data/file/codebook").status_code == 403
+
+
+def test_a_first_line_of_values_gives_no_names(office):
+    office.table.write_text(
+        "".join(f"MRN-{4711 + n},1951-03-{n + 1:02},positive,{61 + n}\n" for n in range(20))
+    )
+    assert "seems to be a patient" in office.suggested()["notes"][0]
+    assert "MRN-4711" not in office.client.get("/v1/datasets/file").text
+    office.confirm()
+    listed = as_researcher(office, "/v1/datasets/file").json()["codebook"]
+    assert [entry["name"] for entry in listed] == ["column_2", "column_3", "column_4"]
+
+
+def test_a_look_at_a_confirmed_data_set_asks_no_database(office, monkeypatch):
+    office.confirm("database", LOS=LOS, GRP=GROUP)
+    office.be_asked()
+    monkeypatch.setattr(sql, "_ask_database", lambda *_: pytest.fail("the database was asked"))
+    for path in ("/data?data=database", "/v1/datasets/database", "/studies/study?data=database"):
+        assert office.client.get(path).status_code == 200
+
+
+@pytest.mark.parametrize(
+    ("changes", "pointer"),
+    [
+        ({"GRP": {"name": "los"}}, "1/name"),
+        ({"LOS": {"name": "length of stay"}}, "0/name"),
+        ({"LOS": {"column": "gone"}}, "0/column"),
+        ({"GRP": {"missing": ["1"]}}, "1/codes"),
+        ({"GRP": {"codes": {"1": "a", "2": " "}}}, "1/codes"),
+        ({"GRP": {"codes": {"1": "Yes", "2": "yes"}}}, "1/codes"),
+        ({"GRP": {"unit": "kg"}}, "1/unit"),
+        ({"LOS": {"kind": "category"}}, "0/kind"),
+    ],
+)
+@pytest.mark.slow_after_first
+@pytest.mark.ci
+def test_a_mistake_names_its_field_and_changes_nothing(office, changes, pointer):
+    refusal = office.send_codebook(**changes).json()
+    assert (refusal["status"], refusal["errors"][0]["pointer"]) == (422, f"body/entries/{pointer}")
+    assert office.suggested()["time"] is None
+
+
+def test_a_confirmation_is_recorded_and_its_form_is_not_cached(office):
+    office.confirm()
+    confirmed = entries(office.home)[-1]
+    assert (confirmed["action"], confirmed["data"], confirmed["person"]) == (
+        "confirm the codebook",
+        "file",
+        office.suggested()["confirmed_by"],
+    )
+    assert check_record(office.home).verdict == "The record is intact."
+    assert "no-store" in office.client.get("/data/file/codebook").headers["cache-control"]
+
+
+def test_new_codes_and_columns_are_named_when_the_codebook_is_opened(office):
+    office.confirm(GRP=GROUP)
+    office.write(pd.DataFrame({"GRP": [1, 2, 3], "NAME": ["Ada", "Bo", "Cy"]}))
+    suggested = office.suggested()
+    assert [note[:22] for note in suggested["notes"]] == [
+        "'GRP' has new values: ",
+        "the column 'NAME' is n",
+        "the column 'LOS' is go",
+    ]
+    assert [entry["listed"] for entry in suggested["entries"]] == [True, False]
+
+
+def test_the_review_page_asks_for_the_codebook_and_then_offers_lists(office):
+    office.be_asked()
+    assert "/data/file/codebook?then=/studies/study" in office.page()
+    assert "Check the data" not in office.page()
+    office.confirm(LOS=LOS, GRP={"codes": {"1": "low, or none", "2": "a"}})
+    assert "Converted from weeks to days</bdi>: × 7" in office.page()
+    assert "mapping/#1/codes" not in office.page()
+    chosen = office.page("/studies/study?data=file&row=1&column=GRP")
+    assert ('name="mapping/#1/codes/1"' in chosen, chosen.count("""'"a"' selected""")) == (True, 1)
+
+
+@pytest.mark.ci
+def test_a_plan_that_a_program_proposes_is_mapped_by_the_codebook(office):
+    office.confirm(LOS=LOS, GRP=GROUP)
+    (plan := office.home / "plan.toml").write_text(PLAN, "utf-16")
+    site = lf.consortium(office.home)
+    site.propose("study", "file", purpose="Why", task="statistics", options={"plan": str(plan)}, min_cell=6)
+    assert (office.used(), office.used(column="arm")) == ([None, 7], [1, 0])
+    labelled = study_entries(office.home, "study")
+    assert (labelled["stay"].label, labelled["stay"].unit, labelled["arm"].levels) == (
+        LOS["label"],
+        "",
+        ("b", "a"),
+    )
+
+
+def coded_cases():
+    random = np.random.default_rng(0)
+    columns = {"MRN": np.arange(7000, 7200), "ALTER": random.integers(40, 90, 200), "CP": [1, 2, 3, 4] * 50}
+    return pd.DataFrame(columns | {"STATUS": [1] * 60 + [2] * 130 + [9] * 10})
+
+
+CASES = {
+    "MRN": {"kind": "id", "name": "patient"},
+    "ALTER": {"name": "age"},
+    "CP": {"name": "pain", "codes": {"1": "typical", "2": "atypical, mild", "3": "other", "4": "other"}},
+    "STATUS": {"name": "status", "codes": {"1": "dead", "2": "alive"}, "missing": ["9"]},
+}
+
+
+@pytest.mark.ci
+def test_a_risk_draft_is_read_with_the_codebooks_names_levels_event_and_ids(office):
+    office.write(coded_cases())
+    office.confirm(**CASES)
+    digest = office.draft("risk", settings={"target": "status"}, event="dead")
+    check = office.check_draft()
+    assert check["fits"], check
+    counts = {count["name"]: count for count in check["columns"]}
+    assert (counts.keys(), counts["status"]["levels"]) == ({"status", "age", "pain"}, {"1": 60, "0": 130})
+    assert counts["pain"]["levels"] == {"other": 100, "typical": 50, "atypical, mild": 50}
+    assert office.propose(digest, checked=check["checked"]).status_code == 200
+
+
+@pytest.mark.ci
+def test_a_risk_study_takes_the_ids_that_the_codebook_names(office):
+    office.be_asked(task="risk")
+    office.write(coded_cases())
+    office.confirm(**CASES)
+    assert '<option value="MRN" selected>patient (MRN)' in office.page()
+    outcome = {"table": "outcomes", "name": "y", "column": "STATUS"}
+    assert "'STATUS' has 'dead', 'alive'" in office.check(mapping=[outcome])["problem"]
+    assert office.approve(mapping=[outcome | {"codes": {"1": "1", "2": "0"}}]).status_code == 200
+    assert lf.consortium(office.home).withdraw("7003", wait=0) is not None
+
+
+def test_a_damaged_codebook_is_named_and_signs_nothing(office):
+    office.write(stays())
+    office.confirm()
+    office.be_asked()
+    (office.home / "codebooks" / "file.json").write_text("[]")
+    assert "restore or delete codebooks/file.json" in office.check()["problem"]
+    assert (office.approve().is_success, office.actions()) == (False, [])
