@@ -16,7 +16,7 @@ import sqlite3
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -129,10 +129,12 @@ def confirm_codebooks(home: Path, *, but: str) -> None:
 
 
 @contextmanager
-def running(workspace: Path, tell: Callable[[str], None]) -> Iterator[Callable[[], None]]:
+def running(
+    workspace: Path, tell: Callable[[str], None], sites: Sequence[str] = SITES
+) -> Iterator[Callable[[], None]]:
     """Run the nodes of a prepared workspace; yield what raises ConfigurationError once one has ended."""
-    founder, *partners = SITES
-    homes, nodes = {site: (workspace / site / "node").absolute() for site in SITES}, dict[str, Any]()
+    founder, *partners = sites
+    homes, nodes = {site: (workspace / site / "node").absolute() for site in sites}, dict[str, Any]()
     file, began = (workspace / founder / "federation.toml").absolute(), time.monotonic()
 
     def ended() -> None:
@@ -162,12 +164,12 @@ def running(workspace: Path, tell: Callable[[str], None]) -> Iterator[Callable[[
 
     with ExitStack() as stack:
         stack.callback(_stop, nodes)
-        tell("starting four nodes, which takes about a minute")
+        tell(f"starting {len(sites)} nodes, which takes about a minute")
         if (homes[founder] / FOUNDED).exists():
-            for site in SITES:
+            for site in sites:
                 start(site, "up")
         else:
-            functions.init(consortium=True, name="liver", members=len(SITES), file=file)
+            functions.init(consortium=True, name="liver", members=len(sites), file=file)
             kept = (line for line in file.read_text("utf-8").splitlines())
             named = (f'member = "{founder}"' if line.startswith("member =") else line for line in kept)
             file.write_text("\n".join([*named, ""]), "utf-8")
@@ -179,7 +181,7 @@ def running(workspace: Path, tell: Callable[[str], None]) -> Iterator[Callable[[
                 hear(site, "key")
             tell("admitting the partners, and deploying the contract")
             as_founder("approve", *partners, "--yes")
-        for site in SITES:
+        for site in sites:
             hear(site, "page")
         yield ended
 

@@ -165,13 +165,14 @@ def _check_data(data: SiteData) -> Iterator[Finding]:
     remedy = f"correct [{part}], and let this account read the {data.declared.kind}"
     try:
         places = data.places
+        data.codebook()
     except LedgerFedError as error:
         yield _failure(part, error, remedy)
         return
     for name, place in places.items():
         prefix = f"{name}: " if data.declared.folder else ""
         try:
-            yield Finding(part, Status.OK, prefix + _measure(data, name, place))
+            yield from _check_table(data, name, place, prefix)
             if name == OUTCOMES:
                 yield from _check_setting_names(part, data)
         except (LedgerFedError, OSError) as error:
@@ -180,17 +181,25 @@ def _check_data(data: SiteData) -> Iterator[Finding]:
         yield from _check_database(part, data)
 
 
-def _measure(data: SiteData, name: str, place: str) -> str:
-    """Read a table with its column settings, and return its size."""
+def _check_table(data: SiteData, name: str, place: str, prefix: str) -> Iterator[Finding]:
+    """Read a table with its column settings, and yield its size."""
+    from ledgerfed.sdk.codebook.survey import lacks_headings
+
+    part = f"data.{data.name}"
     data.settings(name)
     if name == OUTCOMES:
         data.settings(STATISTICS)
     elif Path(place).is_dir():
-        return f"a folder, whose {len([*Path(place).iterdir()]):,} entries were not opened"
+        files = len([*Path(place).iterdir()])
+        yield Finding(part, Status.OK, f"{prefix}a folder, whose {files:,} entries were not opened")
+        return
     start = time.monotonic()
-    columns = [*data.table(name).columns.values()]
-    seconds = time.monotonic() - start
-    return f"rows: {len(columns[0].values):,}, columns: {len(columns)}, read in {seconds:.1f} s"
+    table = data.table(name)
+    size = f"rows: {len(table):,}, columns: {len(table.columns)}, read in {time.monotonic() - start:.1f} s"
+    yield Finding(part, Status.OK, prefix + size)
+    if lacks_headings(table):
+        detail = f"{prefix}its first line seems to hold values, which no study would read"
+        yield Finding(part, Status.WARNING, detail, "add a line of column names above it")
 
 
 def _check_setting_names(part: str, data: SiteData) -> Iterator[Finding]:

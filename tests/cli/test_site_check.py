@@ -244,6 +244,15 @@ def test_sqlite_is_found_at_the_node_and_where_it_was_before(tmp_path, monkeypat
     assert check(home, "data.r").splitlines()[-1].startswith(status)
 
 
+def test_a_first_line_of_values_and_a_damaged_codebook_are_found(tmp_path):
+    (tmp_path / "a.csv").write_text("61,positive\n62,negative\n63,positive\n")
+    write(tmp_path, data={"a": {"path": "a.csv"}})
+    assert "add a line of column names" in check(tmp_path, "data.a")
+    (tmp_path / "codebooks").mkdir()
+    (tmp_path / "codebooks" / "a.json").write_text("{")
+    assert check(tmp_path, "data.a").startswith("failed the codebook of 'a' cannot be read")
+
+
 def test_a_semicolon_in_a_query_begins_no_remedy(tmp_path):
     (tmp_path / "r.db").touch()
     write(tmp_path, data={"r": {"url": "sqlite:///r.db", "query": "SELECT * FROM absent; "}})

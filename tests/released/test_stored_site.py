@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 
 import pytest
@@ -71,6 +72,25 @@ def test_the_data_set_fits_the_draft_only_by_its_remembered_mapping(custodian):
     remembered = custodian.post(f"{DRAFT_PATH}/check", json={}).json()
     unmapped = custodian.post(f"{DRAFT_PATH}/check", json={"mapping": []}).json()
     assert (remembered["fits"], unmapped["fits"]) == (True, False), remembered
+
+
+def test_the_remembered_mapping_is_suggested_as_the_codebook_and_fits_once_confirmed(tmp_path):
+    unpack(tmp_path, WITH_SITE)
+    mappings = json.loads((tmp_path / SITE / "mappings" / "coded.json").read_text())
+    app = create_app(Settings(workspace=tmp_path / SITE))
+    with TestClient(app, "http://127.0.0.1", headers=bearer(KEYS["custodian"])) as client:
+        entries = client.get("/v1/datasets/coded/codebook").json()["entries"]
+        suggested = {entry["column"]: entry for entry in entries}
+        for mapped in mappings:
+            entry = suggested[mapped["column"]]
+            assert (entry["name"], mapped["codes"].items() <= entry["codes"].items()) == (
+                mapped["name"],
+                True,
+            )
+        before = client.post(f"{DRAFT_PATH}/check", json={}).json()
+        assert client.post("/v1/datasets/coded/codebook", json={"entries": entries}).is_success
+        after = client.post(f"{DRAFT_PATH}/check", json={}).json()
+    assert (after["fits"], after["columns"]) == (True, before["columns"])
 
 
 def test_the_record_has_its_entries(custodian):
