@@ -59,7 +59,10 @@ def require_right(request: Request, content: Content) -> None:
     if person.may(content):
         return
     if content is Content.EXACT:
-        raise OutOfScopeError(f"released statistics are under /results; {who_gets(content)}")
+        raise OutOfScopeError(
+            f"released statistics are under /results; {who_gets(content)}",
+            plain="this page has exact figures, which only a custodian gets; the study's results are for all",
+        )
     if right.is_own and (person.scope is None or Holder.SERVICE in person.columns or not person.is_intended):
         programs = ", and to programs with a key (ledgerfed key reader NAME --service)"
         raise NotFoundError(

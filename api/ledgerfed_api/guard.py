@@ -90,7 +90,10 @@ class Guard:
             if setup and request.method == "GET" and "text/html" in request.headers.get("accept", ""):
                 return RedirectResponse(f"{setup.path}{SIGN_IN}?{urlencode({'next': request.url.path})}", 303)
             return problem(request, error.code, str(error))
-        except (StoreError, OutOfScopeError) as error:
+        except OutOfScopeError as error:
+            has_pages = setup is not None and person_of(request).reads(self._settings.workspace)
+            return refusal(request, error) if has_pages else problem(request, error.code, str(error))
+        except StoreError as error:
             return problem(request, error.code, str(error))
         except (ForbiddenError, NotFoundError) as error:
             return refusal(request, error)

@@ -20,6 +20,7 @@ from pathlib import Path
 from threading import Lock
 from typing import TYPE_CHECKING, Any, Final
 
+from ledgerfed.display.labels import Labels
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -70,6 +71,11 @@ class OwnRisks:
             now = self._present(number)
             return now.ranking if level == LEVEL else now.ranking_at(level)
 
+    def ranking_in_words(self, number: int | None, labels: Labels) -> Ranking:
+        """Return that ranking for a page, whose reasons and doubts have no generated names."""
+        with self._lock, _as_invalid(ConfigurationError):
+            return self._present(number).ranking_in_words(labels)
+
     def predict(self, asked: RiskRequest, number: int | None = None) -> RiskAnswer:
         """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
         import pandas as pd
@@ -110,6 +116,7 @@ class _Snapshot:
     def __init__(self, member: RiskMember, version: str, number: int | None) -> None:
         self.version, self._member, self._last = version, member, member.certified(number)
         self.named: dict[str, Any] = {"round": self._last.round, "model": to_hex(self._last.model.hash())}
+        self._in_words: tuple[Labels, Ranking] | None = None
 
     @cached_property
     def predictor(self) -> tuple[Predictor, list[str]]:
@@ -128,12 +135,19 @@ class _Snapshot:
         """The risks of all units."""
         return self.ranking_at(LEVEL)
 
-    def ranking_at(self, level: float) -> Ranking:
-        """Return the risks of all units, with intervals of this level."""
+    def ranking_in_words(self, labels: Labels) -> Ranking:
+        """Return the risks of all units with these labels; it is kept until they change."""
+        if self._in_words is None or self._in_words[0] != labels:
+            self._in_words = labels, self.ranking_at(LEVEL, labels)
+        return self._in_words[1]
+
+    def ranking_at(self, level: float, labels: Labels | None = None) -> Ranking:
+        """Return the risks of all units, with intervals of this level; `labels` are the predictor's."""
         from ledgerfed.node.runtime.storage.encoding_work import work_in
         from ledgerfed.tasks.risk.cohort_files import own_tables
 
         member, (predictor, notes) = self._member, self.predictor
+        predictor = replace(predictor, labels=labels)
         data = own_tables(member.data.source, member.data.modalities, member.basis)
         work = work_in(member.directory, None)
         found = predictor.predict(None, data.modalities, level, work, data.id_col, data.time_col, self.log)

@@ -22,6 +22,7 @@ from ledgerfed.audit.plot import (
     fitted,
     linear_axis,
     log_axis,
+    plot_with_captions,
     plot_with_rows,
 )
 from ledgerfed.audit.results.value import CalibrationPlot, Curve, Figure, ForestPlot, LineChart
@@ -39,11 +40,11 @@ _TICKS: Final = ((0.5, 0.67, 0.8, 1, 1.25, 1.5, 2), (0.1, 0.2, 0.5, 1, 2, 5, 10)
 _MOST_DECADES: Final = 6
 
 
-def svg_of(figure: Figure) -> Markup:
-    """Return a figure as SVG, in which all text is escaped."""
+def svg_of(figure: Figure, *, is_narrow: bool = False) -> Markup:
+    """Return a figure as SVG, with all text escaped; a forest plot that `is_narrow` has labels above rows."""
     if isinstance(figure, CalibrationPlot):
         return _calibration(figure)
-    return _lines(figure) if isinstance(figure, LineChart) else _forest(figure)
+    return _lines(figure) if isinstance(figure, LineChart) else _forest(figure, is_narrow=is_narrow)
 
 
 def _lines(chart: LineChart) -> Markup:
@@ -82,14 +83,17 @@ def _share_axis(title: str, lowest: float, highest: float) -> Axis:
     return Axis(title, axis.low / 100, axis.high / 100, [(at / 100, f"{label}%") for at, label in axis.ticks])
 
 
-def _forest(figure: ForestPlot) -> Markup:
+def _forest(figure: ForestPlot, *, is_narrow: bool) -> Markup:
     rows = [(one.value, one.lower, one.upper) for one in figure.estimates]
     none = figure.line_at
     ends = [none, *(end for row in rows for end in row if end is not None)]
     title = figure.x_title
     x = _ratio_axis(title, ends) if figure.of_ratios else linear_axis(title, min(ends), max(ends))
     labels = [visible(one.label) for one in figure.estimates]
-    plot = plot_with_rows(figure.title, x, labels or [""], width=_WIDTH, longest=_LONGEST)
+    if is_narrow:
+        plot = plot_with_captions(figure.title, x, labels or [""])
+    else:
+        plot = plot_with_rows(figure.title, x, labels or [""], width=_WIDTH, longest=_LONGEST)
     plot.line([(none, plot.y.low), (none, plot.y.high)], INK, dashed=True)
     for place, row in enumerate(rows):
         value, low, high = (x.high if end is None else end for end in row)

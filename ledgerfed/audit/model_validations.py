@@ -20,6 +20,7 @@ from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.audit.results.study_validation import headline
 from ledgerfed.audit.results.value import Results, Table
 from ledgerfed.audit.study import Study
+from ledgerfed.display.wording import compose, join
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.configuration import FederationConfig
@@ -101,7 +102,7 @@ class ValidationStudy:
     def sentences(self) -> list[str]:
         """Return what it has found, or why it has no result."""
         if self.study is None:
-            return [f"{self.label} has no result here: {self.absence}."]
+            return [compose("{} has no result here: {}.", self.label, self.absence)]
         sentences, results = [], self.results
         for shown in results:
             label = self.label if len(results) == 1 else f"{self.label}, analysis “{shown.name}”,"
@@ -111,7 +112,7 @@ class ValidationStudy:
                     scope += f", and only the cases with {' and '.join(shown.analysis.subset)}"
                 sentences += [f"{scope}.", *headline(shown)]
             elif shown.problem:
-                sentences.append(f"{label} has no result here: {shown.problem}.")
+                sentences.append(compose("{} has no result here: {}.", label, shown.problem))
             else:
                 sentences += [f"{label} has no result yet.", self.study.state_in_words(namer(self.sites))]
         return sentences
@@ -185,7 +186,7 @@ class ModelValidations:
     def put_first(self, results: Results) -> Results:
         """Return a risk study's results, with these before its tables and after its state."""
         measured = self.measured
-        without_table = (" ".join(said) for study, said in self.findings() if study not in measured)
+        without_table = (join(" ", said) for study, said in self.findings() if study not in measured)
         notes = (*results.notes[:1], self.verdict, *without_table, *self.closing, *results.notes[1:])
         details = {**results.details, "validation": self.document()}
         return replace(results, notes=notes, details=details).with_tables(*self.tables())

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from math import ceil, isnan, sqrt
 from typing import Final
 
@@ -67,13 +67,21 @@ def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
     return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
 
 
-def forest_plot(terms: Sequence[OddsRatio], *, is_wide: bool = False) -> Markup:
-    """Return odds ratios with their intervals, if known, a row each; the plot fits a phone, or `is_wide`."""
+def forest_plot(
+    terms: Sequence[OddsRatio], *, is_wide: bool = False, words: Mapping[tuple[str, str], str] | None = None
+) -> Markup:
+    """Return odds ratios with their intervals, if known, a row each; the plot fits a phone, or `is_wide`.
+
+    Any `words` are the rows' labels, by modality and feature.
+    """
     ends = [1.0, *(end for t in terms for end in (t.lower, t.odds_ratio, t.upper) if not isnan(end))]
     ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
     x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
     with_labels = plot_with_rows if is_wide else plot_with_captions
-    plot = with_labels("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
+    labels = [
+        words[term.modality, term.feature] if words else f"{term.modality}: {term.feature}" for term in terms
+    ]
+    plot = with_labels("Forest plot of odds ratios", x, labels)
     plot.line([(1, plot.y.low), (1, plot.y.high)], INK, dashed=True)
     for row, term in enumerate(terms):
         if not isnan(term.lower):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping
 from functools import cache
-from math import exp
 from typing import Final
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
@@ -13,12 +12,15 @@ from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
+from ledgerfed.audit.page_reader import PageReader
 from ledgerfed.audit.prose import continued, nested, prose, sentence
-from ledgerfed.audit.results.defence_notes import notes_on
+from ledgerfed.audit.results.defence_notes import Grave, notes_on
+from ledgerfed.audit.results.feature_words import change_words, term_words
 from ledgerfed.audit.results.figures import NOISY, UNREPORTED, RiskFigures, modality_use
 from ledgerfed.audit.sums import SumFigures, given_up_words, verified_words
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.display.text import on_page
+from ledgerfed.display.wording import column_name, compose
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.statement import ANSWERS
@@ -38,13 +40,25 @@ _OF_WINDOWS: Final = {
 _MOST_TENSORS: Final = 100
 
 
-def risk_sections(figures: RiskFigures, name: Callable[[int], str], *, is_wide: bool = False) -> Markup:
+def risk_sections(
+    figures: RiskFigures,
+    name: Callable[[int], str],
+    *,
+    is_wide: bool = False,
+    reader: PageReader | None = None,
+) -> Markup:
     """Return the sections as well-formed XML, in which all text is escaped; `name` names a registry index.
 
-    If the page `is_wide`, as paper is, the forest plot has its labels beside its rows.
+    If the page `is_wide`, as paper is, the forest plot has its labels beside its rows. For a dashboard's
+    `reader`, features are in words, the odds ratios come first, and the method is folded away.
     """
     basis, last = figures.basis, figures.rounds[-1]
     has_counts = last.is_by_descent or not last.hidden
+    notes = notes_on(figures.defences, name) if figures.defences else []
+    columns = {(column.modality, column.label): column for column in basis.columns}
+    words = None
+    if reader is not None:
+        words = {key: reader.name(term_words(basis, column)) for key, column in columns.items()}
     return Markup(
         templates()
         .get_template("risk.html")
@@ -52,11 +66,14 @@ def risk_sections(figures: RiskFigures, name: Callable[[int], str], *, is_wide: 
             figures=figures,
             last=last,
             said=last.validation,
-            notes=notes_on(figures.defences, name) if figures.defences else [],
+            notes=notes,
+            has_grave_notes=any(isinstance(note, Grave) for note in notes),
+            reader=reader,
+            words=words,
             members=figures.defences.members if figures.defences and has_counts else (),
             modalities=modality_use(basis, last.summaries),
-            changes={(column.modality, column.label): _change(basis, column) for column in basis.columns},
-            meanings=_meanings(basis),
+            changes={key: change_words(basis, column) for key, column in columns.items()},
+            meanings=_meanings(basis, is_in_words=reader is not None),
             unreported=UNREPORTED,
             noisy=NOISY,
             is_wide=is_wide,
@@ -107,7 +124,7 @@ def templates() -> Environment:
 def predicted(basis: RiskBasis) -> str:
     """Return what the risk is that of, to follow "the risk of"."""
     if not basis.horizon:
-        return f"the outcome “{basis.outcome}”"
+        return compose("the outcome “{}”", column_name(basis.outcome))
     return f"an event within {basis.horizon}" + " time units" * basis.horizon[-1].isdigit()
 
 
@@ -125,12 +142,12 @@ def _statistic(basis: RiskBasis, column: Column) -> str:
     return column.feature.rpartition(".")[2] if encoder == "window" and not column.flag else ""
 
 
-def _meanings(basis: RiskBasis) -> dict[str, str]:
-    """Return what the parts of this basis's names of features mean."""
-    used = {_statistic(basis, column) for column in basis.columns}
+def _meanings(basis: RiskBasis, *, is_in_words: bool) -> dict[str, str]:
+    """Return what the parts of the features' names mean; a statistic that `is_in_words` needs no meaning."""
+    used = set() if is_in_words else {_statistic(basis, column) for column in basis.columns}
     found = {f".{name}": meaning for name, meaning in _OF_WINDOWS.items() if name in used}
     if any(column.shape is Shape.DEVIATION for column in basis.columns):
-        found["deviation of"] = (
+        found["either side of the usual" if is_in_words else "deviation of"] = (
             "the distance from the usual value, up or down, whose odds ratio multiplies that of the feature"
         )
     if basis.rules:
@@ -142,15 +159,3 @@ def _meanings(basis: RiskBasis) -> dict[str, str]:
             "an operating point; the odds ratio holds for the cases there"
         )
     return found
-
-
-def _change(basis: RiskBasis, column: Column) -> str:
-    """Return the change of a feature that its odds ratio is for; that of a logarithm is a factor."""
-    if column.flag or column.shape is Shape.POINT:
-        return "yes against no"
-    scale, centre = float(column.scale), float(column.centre)
-    is_factor = column.log_shift is not None or _statistic(basis, column) == "count"
-    if is_factor:
-        scale, centre = exp(min(scale, 700)), exp(min(centre, 700)) - float(column.log_shift or 0)
-    by = f"× {scale:.3g}" if is_factor else f"+ {scale:g}"
-    return by if column.shape is not Shape.DEVIATION else f"{by.removeprefix('+ ')} further from {centre:.4g}"

@@ -5,17 +5,19 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import isnan, prod
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.audit.results.defence_notes import notes_on
+from ledgerfed.audit.results.defence_notes import Grave, notes_on
+from ledgerfed.audit.results.feature_words import term_words
 from ledgerfed.audit.results.figures import NO_DEVICE, NOISY, ROUNDS, RiskFigures
 from ledgerfed.audit.results.network_checks import gaps_in_checks, setting_lines, warnings_of
 from ledgerfed.audit.results.network_credit import cautions
 from ledgerfed.audit.results.odds_ratios import OddsRatio
-from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Table
+from ledgerfed.audit.results.value import Estimate, ForestPlot, Grid, Results, Routine, Table
 from ledgerfed.audit.risk_sections import predicted
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
 
 NO_ROUND: Final = "No round is certified yet."
 MOST_ESTIMATES: Final = 20
+ROUNDS_TABLE: Final = "rounds"
 _OF_ROUNDS: Final = ("round", "admitted", "rejected", "model")
 
 
@@ -46,8 +49,8 @@ def model_results(
     said = f"The newest certified round is {manifests[-1].round}." if manifests else NO_ROUND
     tables = [*_of_risk(risk, name), *_of_network(config), *([_rounds(manifests, name)] if manifests else [])]
     details = {"state": "running", "sums": 0, "model": model, "members": []}
-    warnings = [f"Warning: {warning.text}." for warning in warnings_of(config, manifests, name)]
-    gaps = [f"Caution: {gap}." for gap in gaps_in_checks(config, manifests, name)]
+    warnings = [compose("Warning: {}.", warning.text) for warning in warnings_of(config, manifests, name)]
+    gaps = [compose("Caution: {}.", gap) for gap in gaps_in_checks(config, manifests, name)]
     return Results(tables=tables, notes=(said, *warnings, *gaps, *cautions(manifests, name)), details=details)
 
 
@@ -55,20 +58,57 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
     """Return a risk model's terms, with a forest plot of the clearest that have intervals."""
     known = [one for one in terms if one.modality and not isnan(one.lower) and one.std_error]
     clearest = sorted(known, key=lambda one: -abs(one.coefficient / one.std_error))[:MOST_ESTIMATES]
+    words = {(column.modality, column.label): term_words(basis, column) for column in basis.columns}
+    estimates = [
+        Estimate(words[term.modality, term.feature], term.odds_ratio, term.lower, term.upper)
+        for term in clearest
+    ]
     figure = ForestPlot(
         title="Odds ratios",
         x_title="odds ratio",
-        estimates=[Estimate(one.feature, one.odds_ratio, one.lower, one.upper) for one in clearest],
+        estimates=estimates,
         caption=f"With 95 % intervals; the clearest first, and at most {MOST_ESTIMATES}.",
         of_ratios=True,
     )
     return Table.of_records(
         (one.document() for one in terms),
         name="odds-ratios",
-        title=f"Odds ratios of {predicted(basis)} for a rise by `per`, with 95 % intervals (certified model)",
-        notes=(*notes, NO_DEVICE),
+        heading="Odds ratios",
+        title=compose(
+            "Odds ratios of {}{}, with 95 % intervals (certified model)",
+            predicted(basis),
+            Wording(" for a rise by `per`"),
+        ),
+        notes=(
+            *(note if isinstance(note, Grave) or note == NOISY else Routine(note) for note in notes),
+            NO_DEVICE,
+        ),
         figures=[figure] if clearest else [],
+        page_grid=_odds_ratio_grid(terms, words),
     )
+
+
+def _odds_ratio_grid(terms: Sequence[OddsRatio], words: Mapping[tuple[str, str], str]) -> Grid:
+    """Return the features' odds ratios as journals print them; intercepts and coefficients are in the CSV."""
+    features = [term for term in terms if term.modality]
+    has_modalities = len({term.modality for term in features}) > 1
+    has_intervals = not all(isnan(term.lower) for term in features)
+    header = ["Predictor", "Odds ratio (95 % CI)" if has_intervals else "Odds ratio"]
+    if has_modalities:
+        header.append("From")
+    rows = []
+    for term in features:
+        ratio = _ratio(term.odds_ratio)
+        if term.withheld:
+            ratio = f"none: {term.withheld}"
+        elif not isnan(term.lower):
+            ratio += f" ({_ratio(term.lower)} to {_ratio(term.upper)})"
+        rows.append((words[term.modality, term.feature], ratio, term.modality)[: len(header)])
+    return Grid(tuple(header), tuple(rows))
+
+
+def _ratio(value: float) -> str:
+    return format(value, ".2f" if 0.1 <= value < 100 else ".2g")
 
 
 def _of_risk(risk: RiskFigures | None, name: Names) -> Iterator[Table]:
@@ -84,6 +124,7 @@ def _of_network(config: FederationConfig) -> Iterator[Table]:
         ]
         yield Table(
             name="tensors",
+            heading="Tensors",
             title="The model's tensors",
             header=("name", "shape", "values"),
             rows=rows,
@@ -103,4 +144,5 @@ def _rounds(manifests: Sequence[Manifest], name: Names) -> Table:
     ]
     short = tuple((str(number), str(count), who, f"{model[:10]}…") for number, count, who, model in rows)
     title = f"The newest certified rounds, at most {ROUNDS}"
-    return Table(name="rounds", title=title, header=_OF_ROUNDS, rows=rows, grid=Grid(_OF_ROUNDS, short))
+    grid = Grid(_OF_ROUNDS, short)
+    return Table(name=ROUNDS_TABLE, heading="Rounds", title=title, header=_OF_ROUNDS, rows=rows, grid=grid)

@@ -21,6 +21,7 @@ from ledgerfed.audit.results.study_words import Row
 from ledgerfed.audit.results.value import RUNNING, Results
 from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
+from ledgerfed.display.wording import change_both, compose
 from ledgerfed.protocol.analysis_plan import AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
@@ -113,13 +114,17 @@ class Study:
             words = "Updates are open: whoever may read them has every member's own figures."
         if not isinstance(plan := self.config.plan, AnalysisPlan):
             return words
+        rule = change_both(str.capitalize, release_in_words(plan))
         if self.is_released and not plan.has_flags:
-            rule = release_in_words(plan).capitalize()
-            return f"{words} {rule}. Each table is rounded by itself, so their counts need not agree."
+            return compose(
+                "{} {}. Each table is rounded by itself, so their counts need not agree.", words, rule
+            )
         if not plan.has_flags:
-            return (
-                f"{words} These are exact: members and holders of a bundle can work out some sites' "
-                f"figures and single patients from them. {release_in_words(plan).capitalize()}."
+            return compose(
+                "{} These are exact: members and holders of a bundle can work out some sites' figures and "
+                "single patients from them. {}.",
+                words,
+                rule,
             )
         return (
             f"{words} The least cell size is {plan.min_cell}, and a model needs {plan.rows_per_column} "

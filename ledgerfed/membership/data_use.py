@@ -84,6 +84,10 @@ def columns_read(encoding: Encoding) -> tuple[str, ...]:
     return *named_in(encoding.settings), *age
 
 
+def modality_holds(encoding: Encoding) -> str:
+    """Return what kind of data a modality has, such as "images"."""
+    return _HOLDS.get(encoding.encoder, f"whatever the plug-in encoder {encoding.encoder!r} reads")
+
+
 def _source(encoding: Encoding) -> str:
-    holds = _HOLDS.get(encoding.encoder, f"whatever the plug-in encoder {encoding.encoder!r} reads")
-    return f"the modality {encoding.name!r}, if the site gives it ({holds})"
+    return f"the modality {encoding.name!r}, if the site gives it ({modality_holds(encoding)})"

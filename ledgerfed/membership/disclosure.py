@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from typing import Final
 
+from ledgerfed.display.wording import Wording, compose, setting_key
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, release_in_words
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
@@ -88,9 +89,11 @@ def _about_answers(config: FederationConfig) -> Iterator[str]:
 
 
 def _of_series(config: FederationConfig) -> Iterator[str]:
-    yield (
+    yield compose(
         "no row and no name of a series, but the sums of products of the model's columns and of the target, "
-        f"over {config.min_series} or more series (min_series)"
+        "over {} or more series{}",
+        config.min_series,
+        setting_key("min_series"),
     )
     if config.privacy is None:
         yield "if this site is on the committee, a score of each update, computed on its own rows"
@@ -108,9 +111,13 @@ def _of_cases(config: FederationConfig) -> Iterator[str]:
             f"{nothing} the sums of each feature over the cases with and without an event, "
             "the cross-products of all features, the numbers of events and cases, and the accuracy here"
         )
-        yield (
-            f"behind an update stand {basis.min_events} or more events and as many non-events (min_events), "
-            f"each from {basis.min_units} or more patients (min_units)"
+        yield compose(
+            "behind an update stand {} or more events and as many non-events{}, each from {} or more "
+            "patients{}",
+            basis.min_events,
+            setting_key("min_events"),
+            basis.min_units,
+            setting_key("min_units"),
         )
         yield "whoever has a patient's record can tell whether it is behind an update, and read its outcome"
         return
@@ -167,12 +174,16 @@ def _of_answers(config: FederationConfig) -> Iterator[str]:
             "that is a count of this site's patients; ask the proposer to upgrade, and to propose it anew"
         )
     if plan.min_cell > 1:
-        yield (
-            f"cells of fewer than {plan.min_cell} rows at all sites together are merged (min_cell); counts "
-            "of missing values and of the censored are opened however small"
+        yield compose(
+            "cells of fewer than {} rows at all sites together are merged{}; counts of missing values and of "
+            "the censored are opened however small",
+            plan.min_cell,
+            setting_key("min_cell"),
         )
     else:
-        yield "cells are not merged, so a total can stand for a single row (min_cell)"
+        yield compose(
+            "cells are not merged, so a total can stand for a single row{}", setting_key("min_cell")
+        )
 
 
 def _least_in_cell(config: FederationConfig) -> int:
@@ -198,7 +209,8 @@ def _weakened_controls(config: FederationConfig) -> Iterator[str]:
     for name, effect in effects.items():
         value = getattr(plan, name)
         if value is not None and value < defaults[name]:
-            yield f"{effect} ({name} is {value}, not {defaults[name]})"
+            limit = Wording(name, "its limit")
+            yield compose("{} ({} is {}, not {})", effect, limit, value, defaults[name])
 
 
 def _worst_of_series(config: FederationConfig) -> str:

@@ -21,6 +21,7 @@ from itertools import pairwise
 from math import prod
 from typing import Annotated, Any, ClassVar, Final
 
+from ledgerfed.display.wording import compose, setting_key
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import rows
 from ledgerfed.protocol.certified_model import MODEL_RISK, PREDICTORS, RISK_KIND, CertifiedModel
@@ -631,4 +632,5 @@ def release_in_words(plan: AnalysisPlan) -> str:
     redacted = f"counts below {plan.min_cell} are redacted" if plan.min_cell > 1 else "no count is redacted"
     step = plan.round_to or ROUND_TO
     rounded = f"counts are rounded to {step}" if step > 1 else "none is rounded"
-    return f"in what is released, {redacted} (min_cell), and {rounded} (round_to)"
+    template = "in what is released, {}{}, and {}{}"
+    return compose(template, redacted, setting_key("min_cell"), rounded, setting_key("round_to"))

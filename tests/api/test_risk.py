@@ -211,7 +211,7 @@ def test_the_list_on_the_page_leaves_out_known_outcomes_and_says_so(clinic):
     assert shown("?search=1") == ["11", "10"]
     text = words(clinic.home.get("/risks"))
     assert "2 more already have their outcome" in text
-    assert re.search(r"007 2026-03-02 06:30 [\d.]+% [\d.]+% to [\d.]+% lactate.last 4.1 \(\+", text)
+    assert re.search(r"007 2026-03-02 06:30 [\d.]+% [\d.]+% to [\d.]+% lactate, newest value 4.1 \(\+", text)
 
 
 @pytest.mark.slow

@@ -11,7 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ledgerfed.audit.page_reader import PageReader
+from ledgerfed.display.labels import Label
 from ledgerfed.display.numbers import readable
+from ledgerfed.display.wording import Wording, error_wording
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed_api.own_forecasts import Asked, forecasts_document, models_document
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
@@ -32,9 +35,11 @@ MOST: Final = 50
 TIMES: Final = 1000
 """For how many of the newest times errors are drawn."""
 _LEVEL: Final = 80.0
+_OPERATOR: Final = PageReader()
+_SHRUNK: Final = "This site's table has fewer rows than the node has seen before. Ask your IT to check it."
 
 
-def newest(directory: Path) -> dict[str, Any]:
+def newest(directory: Path, reader: PageReader = _OPERATOR) -> dict[str, Any]:
     """Return for the page: each series with its chart and its rows, and how far off earlier forecasts were.
 
     Raises:
@@ -64,17 +69,25 @@ def newest(directory: Path) -> dict[str, Any]:
     )
     zones, frequency = {panel.zone for panel in rows.panels}, member.basis.frequency
     if not series:
-        raise NotFoundError("the newest round has no forecasts; the node says why")
+        raise NotFoundError(
+            "the newest round has no forecasts; the node says why",
+            plain="the newest round has no forecasts; your IT can see why",
+        )
+    label = reader.labels.get(member.basis.target, Label())
     return {
-        "measured": member.basis.measured,
+        "measured": _measured(label) if label.title else member.basis.measured,
         "series": series,
         "errors": errors,
         "error_chart": error_chart(errors_over_time(directory, rows), zones, frequency) if errors else "",
         "joining": [] if joining is None else joining.in_words(),
-        "warnings": member.warnings(rows),
+        "warnings": [Wording(warning, _SHRUNK, is_for_it=True) for warning in member.warnings(rows)],
         "readable": readable,
         "models": shown_models(directory),
     }
+
+
+def _measured(label: Label) -> str:
+    return f"{label.title} ({label.unit})" if label.unit else label.title
 
 
 def shown_models(directory: Path) -> dict[str, Any]:
@@ -85,7 +98,7 @@ def shown_models(directory: Path) -> dict[str, Any]:
     try:
         kept, missing = kept_models(directory), "The node lists the models with its next forecasts."
     except ConfigurationError as error:
-        kept, missing = None, str(error)
+        kept, missing = None, error_wording(error, "The list of models cannot be read; tell your IT.")
     if kept is None:
         return {"missing": missing, "series": {}}
     words = {"number": in_words, "parameters": parameters_in_words}

@@ -6,23 +6,33 @@ import re
 from typing import Any, Final
 from urllib.parse import urlencode
 
+from ledgerfed.audit.page_reader import PageReader
+from ledgerfed.display.wording import error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed_api.own_risks import OwnRisks
 
 ROWS: Final = 50
+_OPERATOR: Final = PageReader()
+_NO_LIST: Final = "there is no certified model yet, or this site's data cannot be read"
 
 
 def ranked_list(
-    own: OwnRisks, search: str, start: int, *, everybody: bool, of_round: int | None = None
+    own: OwnRisks,
+    search: str,
+    start: int,
+    *,
+    everybody: bool,
+    of_round: int | None = None,
+    reader: PageReader = _OPERATOR,
 ) -> dict[str, Any]:
     """Return ROWS risks from the place `start` on, of the ids that contain `search`, or why there are none.
 
     Units whose outcome is known are left out, unless they are asked for or there are no others.
     """
     try:
-        ranking = own.ranking(of_round)
+        ranking = own.ranking_in_words(of_round, reader.labels)
     except LedgerFedError as error:
-        return {"problem": str(error)}
+        return {"problem": error_wording(error, _NO_LIST), "reader": reader}
     found = [risk for risk in ranking.risks if search.casefold() in risk.unique_id.casefold()]
     shown = found if search or everybody else [risk for risk in found if not risk.outcome_known] or found
 
@@ -33,6 +43,7 @@ def ranked_list(
 
     return {
         "problem": None,
+        "reader": reader,
         "ranking": ranking,
         "search": search,
         "pinned": "" if of_round is None else f"&round={of_round}",

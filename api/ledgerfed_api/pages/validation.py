@@ -10,6 +10,7 @@ from typing import Any
 from fastapi import Request
 
 from ledgerfed.audit.model_validations import last_fit
+from ledgerfed.display.wording import compose, error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed.node.runtime.task import task_for
@@ -31,8 +32,11 @@ def validation_context(request: Request, study: ListedStudy) -> dict[str, Any]:
     try:
         fitted = last_fit(task_for(study.config).kept_manifests(folder))
     except LedgerFedError as error:
-        why = str(error) if person_of(request).sees_own else "the model cannot be read"
-        return context | {"validation_trouble": f"It is not known whether the model is validated: {why}."}
+        why = "the model cannot be read"
+        if person_of(request).sees_own:
+            why = error_wording(error, why)
+        trouble = compose("It is not known whether the model is validated: {}.", why)
+        return context | {"validation_trouble": trouble}
     if fitted is None or fitted.fit is None:
         return context
     context["validations"] = validations_for(request, folder, fitted)

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse, Response
 
-from ledgerfed.audit.result_sections import result_sections
 from ledgerfed.audit.results.value import Results
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.studies.overview import clock
@@ -18,8 +17,10 @@ from ledgerfed.store.site_record import acting
 from ledgerfed_api.access import person_of
 from ledgerfed_api.below_path import top_of
 from ledgerfed_api.downloads import mark_shown
+from ledgerfed_api.pages.column_labels import reader_of
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import PageRoute, rendered
+from ledgerfed_api.pages.result_sections import page_sections
 from ledgerfed_api.paging import WholeAsked, cut_list
 from ledgerfed_api.readers import Role
 from ledgerfed_api.result_schemas import CheckedOutput, NewRelease, OutputList
@@ -76,7 +77,8 @@ def show_outputs(request: Request, desk: DeskOf, study: Named = "", result: Name
         return rendered(request, frame, "outputs.html", context)
     mark_shown(request.scope, Content.EXACT)
     output = output_named(home, study, result)
-    context |= {"output": output, "sections": result_sections(Results(tables=[output.preview]))}
+    reader = reader_of(request, output.folder, require_founded(output.folder).config)
+    context |= {"output": output, "sections": page_sections(Results(tables=[output.preview]), reader)}
     return rendered(request, frame, "output.html", context)
 
 

@@ -25,11 +25,14 @@ from ledgerfed.audit.results.estimable import (
     Flags,
     levels_of,
 )
+from ledgerfed.audit.results.feature_words import column_words, flag_words
 from ledgerfed.audit.results.odds_ratios import NO_INTERVALS, OWN_INTERVALS
+from ledgerfed.audit.results.value import MarkedNote
+from ledgerfed.display.wording import Wording, column_name, compose, join, setting_key
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.newton import OWN_INTERCEPT
-from ledgerfed.protocol.risk_basis import AUTO, regime_in_words
+from ledgerfed.protocol.risk_basis import AUTO, Shape, regime_in_words
 from ledgerfed.protocol.score import ONE
 
 Name = Callable[[int], str]
@@ -39,12 +42,12 @@ MOSTLY: Final = 0.75
 """It is grave if less than this share of the cases counts."""
 SLIGHT: Final = 0.005
 """A loss of weight, or a share of the ridge, that rounds to 0 % is not worth a line."""
+_RIDGE: Final = Wording("`ridge`", "ridge penalty")
+_MIN_EVENTS: Final = setting_key("min_events")
 
 
-class Grave(str):
+class Grave(MarkedNote):
     """A line that a caller should also get as a warning."""
-
-    __slots__ = ()
 
 
 def by_index(node: int) -> str:
@@ -63,7 +66,7 @@ def notes_on(found: Defences, name: Name = by_index) -> list[str]:
         *_apart(found),
         *_masked(found),
         *map(Grave, _separation(found)),
-        *map(str if found.basis.is_penalised else Grave, _collinear(found)),
+        *map(MarkedNote if found.basis.is_penalised else Grave, _collinear(found)),
         *_cut(found),
         *_regime(found),
         *_interactions(found),
@@ -84,7 +87,8 @@ def own_notes(found: Defences, node: int | None, cases: int, hidden: Counts, cut
     extreme = f"as they lie beyond {found.basis.limit} standard deviations"
     for counts, done, cause in ((hidden, "masks", "as they are too rare"), (cut, "cuts", extreme)):
         if (counts := counts * found.findings.used).any():
-            yield f"this member {done} {_count(counts.sum(), 'value')} of {_most(found, counts)}, {cause}"
+            values = _count(counts.sum(), "value")
+            yield compose("this member {} {} of {}, {}", done, values, _most(found, counts), cause)
 
 
 def member_rows(found: Defences) -> list[dict[str, Any]]:
@@ -94,14 +98,17 @@ def member_rows(found: Defences) -> list[dict[str, Any]]:
 
 def _unfinished(found: Defences) -> Iterator[str]:
     if not found.fit.converged and found.config.has_descent:
-        yield (
-            f"the fit has not converged by round {found.manifest.round}, so another fit may rank "
-            "and predict better; choose a larger `ridge` or fewer variables, or open updates"
+        yield compose(
+            "the fit has not converged by round {}, so another fit may rank and predict better; choose a "
+            "larger {} or fewer variables, or open updates",
+            found.manifest.round,
+            _RIDGE,
         )
     elif not found.fit.converged:
         state = "not all planned sums are in" if found.is_hidden else "the fit has not converged"
-        remedy = "" if found.is_hidden else "; if it never does, choose a larger `ridge`"
-        yield f"{state} by round {found.manifest.round}, so risks and odds ratios are not final{remedy}"
+        remedy = "" if found.is_hidden else compose("; if it never does, choose a larger {}", _RIDGE)
+        not_final = "{} by round {}, so risks and odds ratios are not final{}"
+        yield compose(not_final, state, found.manifest.round, remedy)
 
 
 def _own_intercepts(found: Defences, name: Name) -> Iterator[str]:
@@ -148,21 +155,27 @@ def _left_out(found: Defences, name: Name) -> Iterator[str]:
     if short := [m for m in members if why.TOO_FEW_EVENTS in m.reasons]:
         others = [m for m in members if why.TOO_FEW_EVENTS not in m.reasons]
         each = [f"{name(m.node)} has {_count(m.events or 0, 'event')} in {m.cases}" for m in short]
-        yield (
+        before = (
             f"{len(short)} of {len(members)} members sent nothing, as an update needs {least} events and as "
-            f"many non-events (min_events) from {found.basis.min_units} patients or machines: "
-            f"{_few(each, most=3)}. This selects on the outcome: {_rate(short)} of their "
-            f"{_cases(short):,} cases have the event, and {_rate(others)} of the others; secure "
-            "aggregation takes all"
+            "many non-events"
         )
+        after = (
+            f" from {found.basis.min_units} patients or machines: {_few(each, most=3)}. This selects on the "
+            f"outcome: {_rate(short)} of their {_cases(short):,} cases have the event, and {_rate(others)} "
+            "of the others; secure aggregation takes all"
+        )
+        yield join("", [before, _MIN_EVENTS, after])
     if silent := [m for m in members if why.SENT_NOTHING in m.reasons]:
         line = f"{len(silent)} of {len(members)} members sent nothing: {_members(silent, name)}"
         if all(m.cases is not None for m in silent):
             yield f"{line}; their {_cases(silent):,} cases are left out"
         else:
-            yield (
-                f"{line}. A member with fewer than {least} events or non-events (min_events) must not, which "
-                "selects on the outcome; the ledger has neither their reason nor their number of cases"
+            yield compose(
+                "{}. A member with fewer than {} events or non-events{} must not, which selects on the "
+                "outcome; the ledger has neither their reason nor their number of cases",
+                line,
+                least,
+                _MIN_EVENTS,
             )
     told_elsewhere = Reason.ADMITTED, Reason.ABSENT, Reason.EXCLUDED
     left_out = [v for v in found.manifest.verdicts if v.reason not in told_elsewhere]
@@ -255,25 +268,34 @@ def _lightest(members: Sequence[MemberCases], name: Name, of: Callable[[MemberCa
 
 def _masked(found: Defences) -> Iterator[str]:
     facts, result, least = found.columns, found.findings, found.basis.min_events
-    rule = f"a value that fewer than {least} of a member's cases have (min_events) is masked"
+    rule: str = compose("a value that fewer than {} of a member's cases have{} is masked", least, _MIN_EVENTS)
     if (lost := result.reasons[MASKED]).any():
         hidden = facts.hidden * lost
         said = [
-            f"{_column(found, j)} ("
-            + (f"{hidden[j]} of {hidden[j] + facts.shown[j]:.0f}" if facts.is_exact else f"up to {hidden[j]}")
-            + f" cases, at {_count(facts.masking[j], 'member')})"
+            compose(
+                "{} ({} cases, at {})",
+                _column(found, j),
+                f"{hidden[j]} of {hidden[j] + facts.shown[j]:.0f}"
+                if facts.is_exact
+                else f"up to {hidden[j]}",
+                _count(facts.masking[j], "member"),
+            )
             for j in np.argsort(-hidden, kind="stable")[: lost.sum()]
         ]
-        yield Grave(
-            f"{rule}, so there is no odds ratio for {_few(said)}. The model may misjudge the risk of such "
-            "cases, and where they are recoded, related features take over part of the effect"
+        line = (
+            "{}, so there is no odds ratio for {}. The model may misjudge the risk of such cases, and where "
+            "they are recoded, related features take over part of the effect"
         )
+        yield Grave(compose(line, rule, _few(said)))
         rule = "further rare values are masked"
     if (slight := (facts.hidden > 0) & result.used & ~lost).any():
         most = "" if facts.is_exact else "at most "
-        yield (
-            f"{rule}: {most}{_count(facts.hidden[slight].sum(), 'value')} of {_columns(found, slight)}, no "
-            "more than a tenth of each; these keep their odds ratios"
+        yield compose(
+            "{}: {}{} of {}, no more than a tenth of each; these keep their odds ratios",
+            rule,
+            most,
+            _count(facts.hidden[slight].sum(), "value"),
+            _columns(found, slight),
         )
 
 
@@ -285,33 +307,40 @@ def _separation(found: Defences) -> Iterator[str]:
     said = [*dict.fromkeys(_one_sided(found, j) for j in np.flatnonzero(plain).tolist())]
     what = _few(said, "; ") or "some features, alone or together, tell the outcome of some cases for certain"
     held = "only the ridge keeps the estimate finite" if found.basis.is_penalised else "no estimate is finite"
-    yield (
-        f"separation: {what}. So {held}, and there is no odds ratio for {_columns(found, separates)}; remove "
-        "what gives the outcome away, or merge rare levels"
+    yield compose(
+        "separation: {}. So {}, and there is no odds ratio for {}; remove what gives the outcome away, or "
+        "merge rare levels",
+        what,
+        held,
+        _columns(found, separates),
     )
 
 
 def _one_sided(found: Defences, j: int) -> str:
     column, (upper, lower) = found.basis.columns[j], found.columns.sides[j]
     if not column.flag or {upper, lower} == {EVENTS, NON_EVENTS}:
-        return f"{_column(found, j)} divides the events from the non-events"
-    outcome, cases = upper, f"with {_column(found, j)}"
+        return compose("{} divides the events from the non-events", _column(found, j))
+    outcome, cases = upper, compose("with {}", _flag(found, j))
     if upper not in (EVENTS, NON_EVENTS):
-        outcome, cases = lower, f"without {_column(found, j)}"
+        outcome, cases = lower, compose("without {}", _flag(found, j))
         if any(j in places and len(places) > 1 for places in levels_of(found.basis)):
-            cases = f"at the reference level of {column.feature.partition('=')[0]!r}"
-    return f"{'every' if outcome == EVENTS else 'no'} case {cases} has the event"
+            variable = column.feature.partition("=")[0]
+            cases = compose("at the reference level of {}", _quote(column_name(variable)))
+    return compose("{} case {} has the event", "every" if outcome == EVENTS else "no", cases)
 
 
 def _collinear(found: Defences) -> Iterator[str]:
     if groups := found.findings.collinear:
-        said = _few([f"({_few(_column(found, j) for j in group)})" for group in groups], most=3)
-        yield (
-            f"collinear or duplicated columns, which follow from each other: {said}. They share one effect, "
-            "and get no odds ratio; remove the redundant ones to get it. Risks are not affected"
+        said = _few([compose("({})", _few(_column(found, j) for j in group)) for group in groups], most=3)
+        yield compose(
+            "collinear or duplicated columns, which follow from each other: {}. They share one effect, and "
+            "get no odds ratio; remove the redundant ones to get it. Risks are not affected",
+            said,
         )
     if (flat := found.findings.reasons[CONSTANT]).any():
-        yield f"the cases that count do not vary in {_columns(found, flat)}, so there is no odds ratio"
+        yield compose(
+            "the cases that count do not vary in {}, so there is no odds ratio", _columns(found, flat)
+        )
 
 
 def _cut(found: Defences) -> Iterator[str]:
@@ -325,9 +354,11 @@ def _cut(found: Defences) -> Iterator[str]:
     if cut.any():
         values = _count(cut.sum(), "value") if found.columns.is_exact else "values"
         limit = f"{found.basis.limit} standard deviations from the mean"
-        line = f"the fit has cut {values} at {limit}, in {_most(found, cut)}"
-        mostly = f"; there is no odds ratio for {_columns(found, lost)}, as most unusual values were cut"
-        yield line + mostly * bool(lost.any())
+        line = compose("the fit has cut {} at {}, in {}", values, limit, _most(found, cut))
+        if lost.any():
+            mostly = "{}; there is no odds ratio for {}, as most unusual values were cut"
+            line = compose(mostly, line, _columns(found, lost))
+        yield line
 
 
 def _interactions(found: Defences) -> Iterator[str]:
@@ -360,11 +391,17 @@ def _ridge(found: Defences) -> Iterator[str]:
     low, high = f"{min(shares.values()):.0%}", f"{max(shares.values()):.0%}"
     span = high if low == high else f"{low} to {high}"
     off = int((~found.findings.used).sum())
-    yield (
-        f"the ridge shrinks the odds ratios towards 1: it is {span} of their precision (`shrinkage`), most "
-        f"for {max(shares, key=shares.__getitem__)!r}"
-        + f", and it switches {_count(off, 'column')} off" * bool(off)
-        + f"; for inference, fit with ridge = 0{' and open updates' * found.is_hidden}"
+    label = max(shares, key=shares.__getitem__)
+    most = next(column for column in found.basis.columns if column.label == label)
+    yield compose(
+        "the ridge shrinks the odds ratios towards 1: it is {} of their precision{}, most for {}{}; for "
+        "inference, fit with {}{}",
+        span,
+        setting_key("`shrinkage`"),
+        _quote(column_words(found.basis, most)),
+        f", and it switches {_count(off, 'column')} off" if off else "",
+        Wording("ridge = 0", "no ridge penalty"),
+        " and open updates" if found.is_hidden else "",
     )
 
 
@@ -372,7 +409,22 @@ def _column(found: Defences, j: int) -> str:
     """Return a column's name, with its modality if another one has the same."""
     column = found.basis.columns[j]
     is_ambiguous = sum(other.label == column.label for other in found.basis.columns) > 1
-    return repr(f"{column.modality}: {column.label}" if is_ambiguous else column.label)
+    words = column_words(found.basis, column)
+    return _quote(compose("{}: {}", column.modality, words) if is_ambiguous else words)
+
+
+def _flag(found: Defences, j: int) -> str:
+    """Return a flag's name, whose plain form has no reference level."""
+    column = found.basis.columns[j]
+    if column.shape is not Shape.LINEAR:
+        return _column(found, j)
+    return Wording(
+        _column(found, j), _quote(flag_words(found.basis, column.modality, column.feature, is_set=True))
+    )
+
+
+def _quote(name: str) -> str:
+    return Wording(repr(name), "“", name, "”")
 
 
 def _columns(found: Defences, chosen: Flags) -> str:
@@ -390,7 +442,8 @@ def _members(members: Iterable[MemberCases], name: Name) -> str:
 
 def _few(items: Iterable[str], between: str = ", ", most: int = NAMED) -> str:
     said = [*items]
-    return between.join(said[:most]) + f"{between}and {len(said) - most} more" * (len(said) > most)
+    more = [f"and {len(said) - most} more"] if len(said) > most else []
+    return join(between, [*said[:most], *more])
 
 
 def _count(number: int, noun: str) -> str:

@@ -21,6 +21,7 @@ from ledgerfed.consensus.vector.doubts import CLIMBED
 from ledgerfed.consensus.vector.findings import SET_ASIDE
 from ledgerfed.consensus.vector.harm import HARM, HARMFUL, LIMIT, MOST
 from ledgerfed.consensus.vector.plain.harm import HARMLESS, LAST_SCORE
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.manifest import Manifest, Reason, Verdict
 from ledgerfed.protocol.score import ONE, lower_median
@@ -33,19 +34,26 @@ NOTICEABLE: Final = LIMIT // 4
 OVERLONG: Final = 8
 """An update is overlong if it is beyond its `norm_limit`, and clipping divides it by more than this."""
 REFITTING_CALL: Final = "`ledgerfed.scoring_metrics(outputs, targets)`"
-PLAIN_LOSS: Final = (
+_REPORT_REFITTED: Final = Wording(
+    f"let each client's `evaluate` return {REFITTING_CALL}",
+    "let each site's program report the refitted loss",
+)
+PLAIN_LOSS: Final = compose(
     "validators score by the plain loss, which cannot tell another event rate from wrong labels; for a "
-    f"better check, let each client's `evaluate` return {REFITTING_CALL} among its metrics"
+    "better check, {} among its metrics",
+    _REPORT_REFITTED,
 )
 _CHECK: Final = (
     "Check its labels or its target's unit, the scaling of its inputs and its learning rate; a client of its "
     "own must keep the order of classes, and train from the parameters that it gets"
 )
 _ELSEWHERE: Final = "A fault at a larger member can cause this too"
-_EXEMPTION: Final = "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)"
-_FOR_ANOTHER_RATE: Final = (
-    f"If it just has another event rate, let each client's `evaluate` return {REFITTING_CALL}, "
-    f"or {_EXEMPTION}"
+_EXEMPTION: Final = Wording(
+    "exempt it by name (`exempt=[NAME]`, or `ledgerfed config propose --exempt NAME`)",
+    "have it exempted by the sites' IT",
+)
+_FOR_ANOTHER_RATE: Final = compose(
+    "If it just has another event rate, {}, or {}", _REPORT_REFITTED, _EXEMPTION
 )
 
 
@@ -95,9 +103,11 @@ def doubt_notes(manifests: Sequence[Manifest], name: Callable[[int], str]) -> It
         harms = {verdict.index: dict(verdict.measures).get(HARM, 0) for verdict in manifest.verdicts}
         harming = [name(index) for index, harm in harms.items() if harm > NOTICEABLE]
         if len(harming) > 1:
-            yield (
-                f"several members raise the others' loss ({some_of(harming)}). The model may overfit: set "
-                "`patience`, or lower the learning rate. Otherwise check all members' labels and units"
+            yield compose(
+                "several members raise the others' loss ({}). The model may overfit: {}, or lower the "
+                "learning rate. Otherwise check all members' labels and units",
+                some_of(harming),
+                Wording("set `patience`", "stop early"),
             )
     yield from _large_site_notes(manifests, name)
 
@@ -120,9 +130,13 @@ def _large_site_notes(manifests: Sequence[Manifest], name: Callable[[int], str])
             disagreed.setdefault(verdict.index, []).append(verdict)
     for index, verdicts in disagreed.items():
         weighted = sum(verdict.weight > 0 for verdict in verdicts)
-        yield (
-            f"{name(index)} is the largest member, and disagreed with the others in {len(verdicts)} of its "
-            f"updates, of which {weighted} entered the model. Check its labels. {_FOR_ANOTHER_RATE}"
+        yield compose(
+            "{} is the largest member, and disagreed with the others in {} of its updates, of which {} "
+            "entered the model. Check its labels. {}",
+            name(index),
+            len(verdicts),
+            weighted,
+            _FOR_ANOTHER_RATE,
         )
 
 
@@ -195,5 +209,5 @@ def _in_words(name: str, harm: float, against: Sequence[Verdict], rounds: str, f
     if all(verdict.admitted for verdict in against):
         return f"{text}. It may also hold data that no other member has"
     if HARM in dict(against[-1].measures):
-        return f"{text}. {_ELSEWHERE}. If its data just differ, the members can {_EXEMPTION}"
-    return f"{text}. {_FOR_ANOTHER_RATE}"
+        return compose("{}. {}. If its data just differ, the members can {}", text, _ELSEWHERE, _EXEMPTION)
+    return compose("{}. {}", text, _FOR_ANOTHER_RATE)

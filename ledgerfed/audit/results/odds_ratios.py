@@ -15,6 +15,7 @@ from typing import Any, Final
 import numpy as np
 import numpy.typing as npt
 
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
@@ -25,14 +26,17 @@ SWITCHED_OFF: Final = 1e7
 """The penalty of a group of columns that held-out members do not support."""
 MEAN_DEVIATION: Final = 0.8
 """What is subtracted from the size of a deviation, so that a missing value, 0, stands for a usual one."""
-NO_INTERVALS: Final = (
+NO_INTERVALS: Final = compose(
     "the odds ratios have no confidence intervals here: this fit publishes no information matrix, since that "
-    "would show patients; `ledgerfed model` estimates them on a member's machine, from its own cases"
+    "would show patients; {}, from its own cases",
+    Wording("`ledgerfed model` estimates them on a member's machine", "a site's custodian gets estimates"),
 )
-OWN_INTERVALS: Final = (
-    "this fit publishes no information matrix, so intervals and `shrinkage` are estimated from one member's "
-    "cases, and are missing for a column that too few of those inform; they are approximate, and to test an "
-    "effect, use `glm` of the task `statistics`"
+OWN_INTERVALS: Final = compose(
+    "this fit publishes no information matrix, so intervals and {} are estimated from one member's cases, "
+    "and are missing for a column that too few of those inform; they are approximate, and to test an effect, "
+    "use {}",
+    Wording("`shrinkage`", "the ridge's share"),
+    Wording("`glm` of the task `statistics`", "a logistic regression in a study of statistics"),
 )
 _LARGEST_EXPONENT: Final = 700.0
 _NONE: Final[Mapping[int, str]] = {}

@@ -37,6 +37,7 @@ from ledgerfed.audit.results.validation import groups as validation_groups
 from ledgerfed.audit.results.validation.exact import exact_figures
 from ledgerfed.audit.results.value import RUNNING
 from ledgerfed.consensus.totals.steps import Consent
+from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Regression, read_plan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
@@ -174,7 +175,8 @@ def on_sites(shown: Shown) -> Iterator[str]:
     if (members := shown.table["members"]) < shown.sites:
         yield f"it rests on {members} of {shown.sites} sites; the others have no row that counts in it"
     for column in (one for one in shown.table.get("columns", ()) if one["members"] < members):
-        yield f"{column['name']} rests on {column['members']} of {shown.sites} sites; the others lack it"
+        name = column_name(column["name"])
+        yield compose("{} rests on {} of {} sites; the others lack it", name, column["members"], shown.sites)
 
 
 def counts_rows_twice(shown: Shown) -> bool:
@@ -231,10 +233,12 @@ def shown_table(
         table = study_estimable.without_terms(table, study_estimable.reasons(table))
     shown = _with_figures(replace(empty, table=table, plan=plan), analysis, plan, names)
     if counts_rows_twice(shown):
-        gone.append(
-            f"its {table['rows']:,} rows are of {table['patients']:,} patients, and each counts as "
-            'one, so a release withholds it; keep one row of each, as with subset = "visit == 1"'
+        repeated = (
+            "its {:,} rows are of {:,} patients, and each counts as one, so a release withholds it; keep one "
+            "row of each, as with {}"
         )
+        example = Wording('subset = "visit == 1"', "a filter on the first visit")
+        gone.append(compose(repeated, table["rows"], table["patients"], example))
     shown = replace(
         shown, notes=(*shown.notes, *gone), parts=(flow_of(analysis, table),) * bool(analysis.subset)
     )
@@ -253,11 +257,11 @@ def shown_table(
     )
     notes += tuple(study_splines.notes(analysis, blank))
     if why := why_withheld(analysis, table, plan):
-        notes = (*notes, f"a release withholds this model, because {why}")
+        notes = (*notes, compose("a release withholds this model, because {}", why))
     elif small := sorted(redacted_terms(analysis, table, plan) - {*blank}):
         why = why_curve_is_redacted(analysis, table, plan) or "a cell has too few rows or none"
-        named = ", ".join(analysis.terms[term].name for term in small)
-        notes = (*notes, f"a release redacts {named}, since {why}")
+        named = join(", ", (column_name(analysis.terms[term].name) for term in small))
+        notes = (*notes, compose("a release redacts {}, since {}", named, why))
     parts = (
         *shown.parts,
         *study_methods.parts(analysis, table),
@@ -319,16 +323,20 @@ def _with_figures(
 def _heading(analysis: Analysis, plan: AnalysisPlan) -> tuple[str, tuple[str, ...]]:
     """Return an analysis in words, and the header of its rows."""
     if isinstance(analysis, Describe):
-        return f"Table 1{_by(analysis.by)}", (*study_describe.HEADER, *["smd"] * (not plan.has_flags))
+        return compose("Table 1{}", _by(analysis.by)), (
+            *study_describe.HEADER,
+            *["smd"] * (not plan.has_flags),
+        )
     if isinstance(analysis, Curves):
-        title = f"Kaplan-Meier estimate of {analysis.time} until {analysis.event}{_by(analysis.by)}"
+        time, event, by = column_name(analysis.time), column_name(analysis.event), _by(analysis.by)
+        title = compose("Kaplan-Meier estimate of {} until {}{}", time, event, by)
         if analysis.competing is not None:
-            title = f"Cumulative incidence of {analysis.event} over {analysis.time}{_by(analysis.by)}"
-        return ", ".join([title, *curves_in_words(analysis)]), study_curves.header_of(analysis)
+            title = compose("Cumulative incidence of {} over {}{}", event, time, by)
+        return join(", ", [title, *curves_in_words(analysis)]), study_curves.header_of(analysis)
     if isinstance(analysis, Validation):
         return f"Validation of {validation_in_words(analysis)}", validation_groups.HEADER
     return study_fits.title(analysis), study_fits.HEADER
 
 
 def _by(column: str | None) -> str:
-    return "" if column is None else f" by {column}"
+    return "" if column is None else compose(" by {}", column_name(column))

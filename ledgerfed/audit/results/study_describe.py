@@ -10,7 +10,16 @@ from math import sqrt
 from typing import Any, Final
 
 from ledgerfed.audit.results.study_quartiles import quartiles_of
-from ledgerfed.audit.results.study_words import ALL, Row, Table, figure, group_names, rows_left_out
+from ledgerfed.audit.results.study_words import (
+    ALL,
+    LOWER_MIN_CELL,
+    Row,
+    Table,
+    figure,
+    group_names,
+    rows_left_out,
+)
+from ledgerfed.display.wording import column_name, compose
 from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Describe, Variable
 
 HEADER: Final = (
@@ -42,16 +51,19 @@ def notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[str]
     """Yield what was left out, withheld, merged or estimated."""
     yield from rows_left_out(table, f"{analysis.by}")
     enough = f"{plan.min_cell} rows" + ("" if analysis.by is None else " in every group")
-    remedy = "lower min_cell" if analysis.by is None else "use fewer groups, or lower min_cell"
+    remedy = LOWER_MIN_CELL if analysis.by is None else compose("use fewer groups, or {}", LOWER_MIN_CELL)
     histograms: dict[str, int] = {}
     for column, variable in zip(table["columns"], plan.described(analysis), strict=True):
         if column["withheld"] and variable.is_numeric:
-            yield (
-                f"{variable.name} is withheld: no two parts of its range were shown to have {enough}; narrow "
-                f"its range, {remedy}"
+            yield compose(
+                "{} is withheld: no two parts of its range were shown to have {}; narrow its range, {}",
+                column_name(variable.name),
+                enough,
+                remedy,
             )
         elif column["withheld"]:
-            yield f"{variable.name} is withheld: no level was shown to have {enough}; {remedy}"
+            name = column_name(variable.name)
+            yield compose("{} is withheld: no level was shown to have {}; {}", name, enough, remedy)
         elif variable.is_numeric:
             histograms |= {} if column.get("is_exact") else {variable.name: len({*column["cell_of"]})}
         else:

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ledgerfed.audit.results.study_words import ROUGH, Z_95, Row, Table, rows_left_out
+from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, Regression
 from ledgerfed.protocol.payload import row_start
 from ledgerfed.protocol.plan_words import methods_in_words
@@ -29,9 +30,10 @@ _LARGEST_EXPONENT: Final = 700.0
 
 def title(fit: Regression) -> str:
     """Return a regression in words."""
-    of_cox = f", with the event {fit.event}" if fit.family == COX else ""
+    of_cox = compose(", with the event {}", column_name(fit.event or "")) if fit.family == COX else ""
     model = "Fine-Gray" if fit.methods.competing else _MODELS[fit.family]
-    return ", ".join([f"{model} regression {fit.formula}{of_cox}", *methods_in_words(fit)])
+    formula = Wording(fit.formula, "of ", column_name(fit.outcome.name))
+    return join(", ", [compose("{} regression {}{}", model, formula, of_cox), *methods_in_words(fit)])
 
 
 def ratio_name(fit: Regression) -> str | None:

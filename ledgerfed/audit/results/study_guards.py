@@ -25,9 +25,10 @@ import numpy as np
 
 from ledgerfed.audit.results.small_cells import Numbers, in_short_combinations
 from ledgerfed.audit.results.study_estimable import reasons, reference_in
-from ledgerfed.audit.results.study_words import ROUGH, Table
+from ledgerfed.audit.results.study_words import ROUGH, Table, min_cell_words
 from ledgerfed.consensus.totals.statistics.linear import symmetric
 from ledgerfed.consensus.totals.statistics.newton import SEPARATED
+from ledgerfed.display.wording import compose
 from ledgerfed.protocol.analysis_plan import BINOMIAL, MILLION, AnalysisPlan, Regression, Term
 from ledgerfed.protocol.fit_methods import NONROBUST, RANDOM, Shape
 from ledgerfed.protocol.payload import row_start
@@ -40,18 +41,17 @@ def why_withheld(fit: Regression, table: Table, plan: AnalysisPlan) -> str | Non
     """Return the reason and the remedy for a fit that stands; None if it may be released."""
     if plan.has_flags or plan.min_cell <= 1:
         return None
+    least = min_cell_words(plan.min_cell)
     models = [(fit, table), *([] if fit.propensity is None else [(fit.propensity, table["propensity"])])]
     for model, own in models:
         for cell in _small_cells(model, own, plan):
-            return f"there are fewer {cell} than min_cell = {plan.min_cell}; merge levels, or drop the term"
+            return compose("there are fewer {} than {}; merge levels, or drop the term", cell, least)
     if (
         plan.rule_set.counts_cross_cells
         and fit.slopes
         and len(redacted_terms(fit, table, plan)) == len(fit.terms)
     ):
-        of_cells = (
-            f"each term has a cell with fewer rows or events than min_cell = {plan.min_cell}; merge levels"
-        )
+        of_cells = compose("each term has a cell with fewer rows or events than {}; merge levels", least)
         return why_curve_is_redacted(fit, table, plan) or of_cells
     if table["status"] == ROUGH:
         return f"a cell without events can be why {table['about']} has not converged; drop that term"
@@ -78,7 +78,8 @@ def why_curve_is_redacted(fit: Regression, table: Table, plan: AnalysisPlan) -> 
     if lacks_spline_guards(fit, plan):
         return UNGUARDED_SPLINE
     for shape in _small_shapes(fit, table, plan.min_cell):
-        return f"there are fewer {fit.guards[shape.guard]} than min_cell = {plan.min_cell}; {_SIMPLER}"
+        least = min_cell_words(plan.min_cell)
+        return compose("there are fewer {} than {}; {}", fit.guards[shape.guard], least, _SIMPLER)
     if table.get("of_one_patient"):
         return "the fit gives one patient's outcome back; cap an extreme value, or use fewer terms"
     return None

@@ -15,10 +15,11 @@ from ledgerfed.audit.results.study_fits import RATIOS
 from ledgerfed.audit.results.study_guards import cells_by_arm
 from ledgerfed.audit.results.study_parts import Counter, Part, exactly
 from ledgerfed.audit.results.study_weights import on_capped, on_propensity, rows_in_words
-from ledgerfed.audit.results.study_words import Z_95, Row, Table, figure
+from ledgerfed.audit.results.study_words import FIXED_SITES, ROBUST_ERRORS, Z_95, Row, Table, figure
 from ledgerfed.display.numbers import readable
+from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Regression
-from ledgerfed.protocol.fit_methods import CLUSTER, FIXED, NONROBUST
+from ledgerfed.protocol.fit_methods import CLUSTER, NONROBUST
 
 HETEROGENEITY: Final = "heterogeneity"
 PH_TEST: Final = "ph_test"
@@ -65,9 +66,11 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = ex
         yield f"{rows_in_words(shown, table['idle'])} inform no coefficient: at their sites, all have {same}"
     yield from on_capped(table, shown)
     if methods.by_patient and methods.cov_type == NONROBUST and table["patients"] < table["rows"]:
-        yield 'the standard errors take the rows of a patient as independent; use cov_type="HC0"'
+        yield compose("the standard errors take the rows of a patient as independent; use {}", ROBUST_ERRORS)
     if fit.weights is not None and methods.cov_type == NONROBUST and not methods.frequencies:
-        yield 'the standard errors suit counts or precisions; sampling weights need cov_type="HC0"'
+        yield compose(
+            "the standard errors suit counts or precisions; sampling weights need {}", ROBUST_ERRORS
+        )
     if methods.cov_type == CLUSTER and members < _FEW_CLUSTERS:
         yield f"errors by site are too small with fewer than {_FEW_CLUSTERS} sites, and there are {members}"
     yield from _on_dispersion(fit, table)
@@ -77,13 +80,13 @@ def notes(fit: Regression, table: Table, plan: AnalysisPlan, shown: Counter = ex
         yield "the variance between members is estimated as 0, so the fit is that with one intercept"
     if fit.propensity is not None:
         left = [
-            str(term)
+            column_name(str(term))
             for term, _, after in _balance(fit.propensity, table)
             if abs(float(after or 0)) > _IMBALANCE
         ]
-        yield from [
-            f"after weighting, the groups still differ by more than {_IMBALANCE} SD in {', '.join(left)}"
-        ] * bool(left)
+        if left:
+            imbalance = "after weighting, the groups still differ by more than {} SD in {}"
+            yield compose(imbalance, _IMBALANCE, join(", ", left))
         yield from on_propensity(table, shown)
 
 
@@ -121,8 +124,9 @@ def _on_dispersion(fit: Regression, table: Table) -> Iterator[str]:
     if fit.methods.cov_type != NONROBUST:
         yield f"{found}; the robust standard errors allow for that"
     else:
-        remedy = f'site_effects="{FIXED}" with ' * ("variances" in table) + 'cov_type="HC0"'
-        yield f"{found}, so standard errors are about {sqrt(dispersion):.1f} times too small; use {remedy}"
+        remedy = join(" with ", [FIXED_SITES, ROBUST_ERRORS]) if "variances" in table else ROBUST_ERRORS
+        too_small = "{}, so standard errors are about {:.1f} times too small; use {}"
+        yield compose(too_small, found, sqrt(dispersion), remedy)
 
 
 def _differing(fit: Regression, table: Table) -> Iterator[tuple[str, float, float | None, float | None]]:
@@ -149,29 +153,36 @@ def _on_sites(fit: Regression, table: Table) -> Iterator[str]:
 
     pieces = {fit.terms[at].name for at in fit.spline_terms}
     found = [
-        f"{name}"
+        column_name(name)
         if within is None or name in pieces
-        else f"{name} (about {effect(within)}, against {effect(pooled)} here)"
+        else compose("{} (about {}, against {} here)", column_name(name), effect(within), effect(pooled))
         for name, pooled, within, _ in _differing(fit, table)
     ]
     if found:
-        yield (
-            f"within sites, the {ratio or 'coefficient'} differs materially for {', '.join(found)}: the "
-            f'formula has one intercept for all sites; use site_effects="{FIXED}" to adjust for site'
+        yield compose(
+            "within sites, the {} differs materially for {}: the formula has one intercept for all sites; "
+            "use {} to adjust for site",
+            ratio or "coefficient",
+            join(", ", found),
+            FIXED_SITES,
         )
 
 
 def _on_heterogeneity(fit: Regression, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     for one in table.get("heterogeneity", ()):
-        name, members = fit.terms[one["term"]].name, one["members"]
+        name, members = column_name(fit.terms[one["term"]].name), one["members"]
         if lacking := table["members"] - members:
             sites = f"{lacking} of {table['members']} sites"
-            yield f"heterogeneity of {name} leaves out {sites}, whose own rows give no estimate"
+            yield compose("heterogeneity of {} leaves out {}, whose own rows give no estimate", name, sites)
         if one["coef"] is None:
             what = "heterogeneity" if one["q"] is None else "the random-effects estimate"
-            yield (
-                f"{what} of {name} is withheld: with {members} sites it would show their own estimates "
-                f"(min_sites = {plan.min_sites}, and one more for that estimate)"
+            yield compose(
+                "{} of {} is withheld: with {} sites it would show their own estimates ({}, and one more for "
+                "that estimate)",
+                what,
+                name,
+                members,
+                Wording(f"min_sites = {plan.min_sites}", f"the plan asks for {plan.min_sites} sites"),
             )
 
 

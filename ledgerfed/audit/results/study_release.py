@@ -40,9 +40,10 @@ from ledgerfed.audit.results.study_release_counts import (
 )
 from ledgerfed.audit.results.study_release_curves import released_curves
 from ledgerfed.audit.results.study_sites import redact_sites, round_site_part
-from ledgerfed.audit.results.study_words import Table
+from ledgerfed.audit.results.study_words import Table, min_cell_words
 from ledgerfed.audit.results.validation.release import is_too_small_validation, released_validation
-from ledgerfed.audit.results.value import RUNNING
+from ledgerfed.audit.results.value import RUNNING, Routine
+from ledgerfed.display.wording import compose
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan, Curves, Describe, Regression
 from ledgerfed.protocol.validation import Validation
 
@@ -50,7 +51,7 @@ WITHHELD: Final = "withheld"
 _OF_FEW_ROWS: Final = ("too-few", "too-many-columns")
 _OF_A_TERM: Final = ("too-few", "collinear", "separation", "no-convergence")
 _SMALL_VALIDATION: Final = (
-    "its figures could show a count below min_cell = {}: of events or non-events, in all or at some of the "
+    "its figures could show a count below {}: of events or non-events, in all or at some of the "
     "risks; add patients, or merge the rare values of a risk that has only a few"
 )
 
@@ -65,22 +66,26 @@ def released(shown: Shown) -> Shown:
     bare = replace(shown, rows=(), notes=(), table={}, logrank=None, pulls={}, unexplained=None)
     bare = replace(bare, references={}, consenting={}, stratified_logrank=None, parts=(), is_released=True)
     bare = replace(bare, inputs=dict.fromkeys(shown.inputs), own_doubts=())
+    least = min_cell_words(rule.min_cell)
     if _is_withheld(shown, plan):
-        why = f"it has no estimate, or a cell may have fewer rows than min_cell = {rule.min_cell}"
-        return _withheld(bare, f"{why}; members find the cause and the remedy in the exact result")
+        why = (
+            "it has no estimate, or a cell may have fewer rows than {}; members find the cause and the "
+            "remedy in the exact result"
+        )
+        return _withheld(bare, compose(why, least))
     if is_too_small_validation(shown, rule):
-        return _withheld(bare, _SMALL_VALIDATION.format(rule.min_cell))
+        return _withheld(bare, compose(_SMALL_VALIDATION, least))
     if shown.status in _OF_FEW_ROWS:
         return replace(bare, problem="too few rows or events for this analysis; its members see which")
     if shown.status == RUNNING or shown.problem is not None:
         return bare
     if (rows := rule.count(shown.table["rows"])) is None:
-        return _withheld(bare, f"it has fewer rows than min_cell = {rule.min_cell}; add rows")
+        return _withheld(bare, compose("it has fewer rows than {}; add rows", least))
     if counts_rows_twice(shown) and plan.min_cell > 1:
         return _withheld(bare, "its counts are of rows, and some patients have several; keep one row of each")
     found = _with_named_sites(bare, shown, plan, rule)
     if not found.rows:
-        why = f"no group has enough rows for min_cell = {rule.min_cell}; merge groups, or add rows"
+        why = compose("no group has enough rows for {}; merge groups, or add rows", least)
         return _withheld(bare, why)
     left_out = rule.count(shown.table["left_out"])
     incomplete = [f"about {left_out:,} incomplete rows were left out"] if left_out else []
@@ -98,7 +103,7 @@ def released(shown: Shown) -> Shown:
 
 
 def _withheld(bare: Shown, why: str) -> Shown:
-    return replace(bare, status=WITHHELD, problem=f"it is not released, because {why}")
+    return replace(bare, status=WITHHELD, problem=compose("it is not released, because {}", why))
 
 
 def _is_withheld(shown: Shown, plan: AnalysisPlan) -> bool:
@@ -176,4 +181,4 @@ def _notes_of_fit(fit: Regression, table: Table, plan: AnalysisPlan, rule: Rule)
         yield from study_methods.notes(fit, table, plan, rule.count)
     yield from study_splines.notes(fit, ())
     if rule.round_to > 1:
-        yield f"the numbers of rows and events are rounded to {rule.round_to}"
+        yield Routine(f"the numbers of rows and events are rounded to {rule.round_to}")

@@ -24,6 +24,7 @@ from typing import Any, Final
 from ledgerfed.audit.results.study import Shown
 from ledgerfed.audit.results.study_parts import Part
 from ledgerfed.audit.results.study_words import Row
+from ledgerfed.audit.results.value import Routine
 from ledgerfed.consensus.totals.statistics.quartile_search import FEW_VALUES
 
 Count = int | None
@@ -87,12 +88,16 @@ def released_table_one(bare: Shown, exact: Shown, rule: Rule) -> Shown:
         return bare
     notes = []
     if rule.min_cell > 1:
-        notes.append(f"counts below {rule.min_cell} are redacted, with any figure that would show one")
-    if rule.round_to > 1:
-        notes.append(f"counts are rounded to {rule.round_to}")
         notes.append(
-            "totals leave out redacted counts. Percentages, without missing values, and standardised "
-            "differences follow from the rounded figures"
+            Routine(f"counts below {rule.min_cell} are redacted, with any figure that would show one")
+        )
+    if rule.round_to > 1:
+        notes.append(Routine(f"counts are rounded to {rule.round_to}"))
+        notes.append(
+            Routine(
+                "totals leave out redacted counts. Percentages, without missing values, and standardised "
+                "differences follow from the rounded figures"
+            )
         )
     table = {"rows": whole, "groups": [*sizes, whole]}
     return replace(bare, rows=tuple(rows), table=table, notes=tuple(notes))

@@ -22,9 +22,10 @@ import numpy as np
 from ledgerfed.audit.results.study_fits import ratio_name
 from ledgerfed.audit.results.study_guards import redacted_terms
 from ledgerfed.audit.results.study_parts import Part
-from ledgerfed.audit.results.study_words import Z_95, Row, Table
+from ledgerfed.audit.results.study_words import Z_95, Row, Table, min_sites_words
 from ledgerfed.audit.results.validation.spread import MEASURE_NAMES, student_95
 from ledgerfed.consensus.totals.statistics.named_sites import SITES
+from ledgerfed.display.wording import compose
 from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Regression
 
 SITE_SUMMARY: Final = "site_summary"
@@ -183,10 +184,13 @@ def _notes_on_line(
         yield "no site is named, since none has an estimate of its own"
         return
     if SITES not in line:
-        yield (
+        yield compose(
             "no site is named, since the figures of those that do not consent would follow by subtraction. "
-            f"All sites must consent, or those with an estimate ({line['members']}) must outnumber those "
-            f"that consent ({len(consenting)}) by more than min_sites = {plan.min_sites}"
+            "All sites must consent, or those with an estimate ({}) must outnumber those that consent ({}) "
+            "by more than {}",
+            line["members"],
+            len(consenting),
+            min_sites_words(plan.min_sites),
         )
         return
     sites = line[SITES]

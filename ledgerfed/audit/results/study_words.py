@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from ledgerfed.audit.results.odds_ratios import normal_quantile
 from ledgerfed.audit.results.value import NO_FIGURE
+from ledgerfed.display.wording import Wording, column_name, compose, setting_value
 from ledgerfed.protocol.analysis_plan import (
     COX,
     Analysis,
@@ -32,6 +33,25 @@ _FALSE_SUMS: Final = ". Usually the data cause this; false sums can too"
 Cell = str | int | float | None
 Row = tuple[Cell, ...]
 Table = Mapping[str, Any]
+
+LOWER_MIN_CELL: Final = Wording("lower min_cell", "lower the plan's smallest count")
+ROBUST_ERRORS: Final = Wording('cov_type="HC0"', "robust standard errors")
+FIXED_SITES: Final = Wording(f'site_effects="{FIXED}"', "an intercept for each site")
+
+
+def min_cell_words(least: int) -> Wording:
+    """Return a plan's `min_cell`, as a sentence compares a count with it."""
+    return setting_value("min_cell", least, "the plan's smallest count")
+
+
+def min_sites_words(least: int) -> Wording:
+    """Return a plan's `min_sites`, as a sentence compares a number of sites with it."""
+    return setting_value("min_sites", least, "the plan's fewest sites")
+
+
+def quote_term(term: str) -> Wording:
+    """Return the name of a term or a column in quotes; a page has its label."""
+    return Wording(repr(term), "“", column_name(term), "”")
 
 
 def figure(text: str | float | None) -> float | None:
@@ -69,12 +89,16 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
         analysis.propensity if isinstance(analysis, Curves | Regression) and "propensity" in table else None
     )
     if treatment is not None and "params" not in table["propensity"]:
-        return f"in the propensity model, {problem_of(treatment, table['propensity'], plan)}"
+        return compose("in the propensity model, {}", problem_of(treatment, table["propensity"], plan))
     if status == "too-few-sites":
-        return (
-            f"{table['members']} members have rows, and a random intercept or errors by site would show the "
-            f'own figures of fewer than min_sites = {plan.min_sites}; use site_effects="fixed" and '
-            'cov_type="HC0", or lower min_sites'
+        return compose(
+            "{} members have rows, and a random intercept or errors by site would show the own figures of "
+            "fewer than {}; use {} and {}, or lower {}",
+            table["members"],
+            min_sites_words(plan.min_sites),
+            FIXED_SITES,
+            ROBUST_ERRORS,
+            Wording("min_sites", "that limit"),
         )
     if status == "too-few":
         if isinstance(analysis, Validation):
@@ -87,24 +111,32 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
         )
     if status == "too-many-columns":
         terms, own = len(analysis.terms), table.get("members", 0) * (analysis.methods.site_effects == FIXED)
-        return (
-            f"{terms} terms need {max(plan.rows_per_column * terms, terms + own + 1):,} complete rows, and "
-            f"there are {table['rows']:,}; drop terms, or lower rows_per_column = {plan.rows_per_column}"
+        return compose(
+            "{} terms need {:,} complete rows, and there are {:,}; drop terms, or lower {}",
+            terms,
+            max(plan.rows_per_column * terms, terms + own + 1),
+            table["rows"],
+            Wording(
+                f"rows_per_column = {plan.rows_per_column}",
+                f"the plan's {plan.rows_per_column} rows for each term",
+            ),
         )
     if status == "collinear":
         return _collinear(analysis, about)
+    other_cause = "" if plan.has_flags else _FALSE_SUMS
     if status == "separation":
-        return (
-            f"separation: the coefficient of {about!r} grows without end, because that term predicts the "
-            "outcome (almost) perfectly; drop it, merge its rare levels, or look for an extreme value in it"
-            + _FALSE_SUMS
-            * (not plan.has_flags)
+        return compose(
+            "separation: the coefficient of {} grows without end, because that term predicts the outcome "
+            "(almost) perfectly; drop it, merge its rare levels, or look for an extreme value in it{}",
+            quote_term(about),
+            other_cause,
         )
-    return (
-        f"no convergence after {table['sums']} sums" + f", least of all for {about!r}" * bool(about) + "; "
-        "drop rare or nearly collinear terms, or take the logarithm of skewed ones"
-        + _FALSE_SUMS
-        * (not plan.has_flags)
+    return compose(
+        "no convergence after {} sums{}; drop rare or nearly collinear terms, or take the logarithm of "
+        "skewed ones{}",
+        table["sums"],
+        compose(", least of all for {}", quote_term(about)) if about else "",
+        other_cause,
     )
 
 
@@ -135,9 +167,13 @@ def _too_few(analysis: Describe | Curves | Regression, about: str, least: int) -
             remedy = f"check the column {analysis.event or analysis.outcome.name!r}"
     if least <= 1:
         return f"there are no {what}; {remedy}"
-    return (
-        f"too few {what}: no sum shows min_cell = {least} of them (spread over small members, it takes "
-        f"several times as many); {remedy}, or lower min_cell"
+    return compose(
+        "too few {}: no sum shows {} of them (spread over small members, it takes several times as many); "
+        "{}, or {}",
+        what,
+        min_cell_words(least),
+        remedy,
+        LOWER_MIN_CELL,
     )
 
 
@@ -147,7 +183,7 @@ def _collinear(fit: Regression, about: str) -> str:
             f"the terms give the outcome {about!r} exactly, or it is constant; drop the term that repeats "
             "it, or narrow the outcome's range if that is far too wide"
         )
-    return f"the term {about!r} {on_aliased(fit)}"
+    return compose("the term {} {}", quote_term(about), on_aliased(fit))
 
 
 def on_aliased(fit: Regression) -> str:
@@ -155,14 +191,20 @@ def on_aliased(fit: Regression) -> str:
     constant = (
         "constant" if fit.has_intercept or fit.methods.baseline == COMMON else "constant within each member"
     )
-    shared = 'baseline="common"' if fit.family == COX else 'site_effects="random"'
+    shared = Wording('site_effects="random"', "a random intercept for each site")
+    if fit.family == COX:
+        shared = Wording('baseline="common"', "a common baseline")
+    comparing = compose(". To compare sites, use {}", shared) if "member" in constant else ""
     if fit.narrows_ranges:
-        return (
-            f"is {constant}, or too nearly collinear with the terms before it; drop it, subtract a usual "
-            "value before you take powers, or give a skewed column's spline its logarithm or fewer knots"
-            + (f". To compare sites, use {shared}" if "member" in constant else "")
+        return compose(
+            "is {}, or too nearly collinear with the terms before it; drop it, subtract a usual value before "
+            "you take powers, or give a skewed column's spline its logarithm or fewer knots{}",
+            constant,
+            comparing,
         )
-    return (
-        f"is {constant}, or collinear with the terms before it; drop it, or narrow its "
-        "range if that is far too wide" + f". To compare sites, use {shared}" * ("member" in constant)
+    return compose(
+        "is {}, or collinear with the terms before it; drop it, or narrow its range if that is far too "
+        "wide{}",
+        constant,
+        comparing,
     )

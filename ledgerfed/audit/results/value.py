@@ -18,6 +18,7 @@ from typing import Any, ClassVar, Final, Self
 from ledgerfed.audit.results.study_csv import file_stems
 from ledgerfed.display.numbers import readable
 from ledgerfed.display.text import in_columns, visible
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import InvalidValueError, NotFoundError
 
 Cell = str | int | float | None
@@ -26,6 +27,18 @@ NO_FIGURE: Final = "–"
 NOT_FINISHED: Final = "No result yet: its sums are not all in."
 MOST_ROWS: Final = 1000
 """So many rows of a table are shown to people; JSON and CSV have all."""
+
+
+class MarkedNote(Wording):
+    """A note, with any plain form that it has, whose class says how much it matters."""
+
+    def __new__(cls, note: str) -> Self:
+        """Return the note as one of this class."""
+        return super().__new__(cls, note, note)
+
+
+class Routine(MarkedNote):
+    """A note on the method that changes no decision, and that a page folds away."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +57,10 @@ class Grid:
     @property
     def cut(self) -> str:
         """What to say if not all rows are shown; else empty."""
-        words = f"The first {MOST_ROWS:,} of {len(self.rows):,} rows; `ledgerfed results --csv` writes all."
-        return words * (len(self.rows) > MOST_ROWS)
+        if len(self.rows) <= MOST_ROWS:
+            return ""
+        shown = f"The first {MOST_ROWS:,} of {len(self.rows):,} rows"
+        return Wording(f"{shown}; `ledgerfed results --csv` writes all.", f"{shown}; the CSV file has all.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +146,8 @@ class Table:
     and `marking` for whom it is meant. People read the `grid`, by default the rows with few digits; a page
     folds it away behind a `summary`. `parts` are further tables of the same result, and `details` further
     keys of its JSON object. Pages call rows by their `labels`, and estimates by their `short_labels`, if any.
-    The sentences of the `headline` come before all figures.
+    The sentences of the `headline` come before all figures. A page has the `heading` in place of a name that
+    only programs use, and the `page_grid` where `grid` has such names.
 
     Raises:
         InvalidValueError: a row does not fit the header.
@@ -155,6 +171,8 @@ class Table:
     labels: Mapping[str, str] = field(default_factory=dict)
     short_labels: Mapping[str, str] = field(default_factory=dict)
     headline: Sequence[str] = ()
+    heading: str = ""
+    page_grid: Grid | None = None
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "rows", tuple(tuple(map(_cell, row)) for row in self.rows))

@@ -11,6 +11,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
+from ledgerfed.display.wording import compose, error_wording
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.node.runtime.storage.backlog import read_backlog
@@ -88,7 +89,8 @@ def with_local_results(home: Path, config: FederationConfig, certified: Results)
     try:
         return task_for(config).local_results(home, certified) if has_member else certified
     except LedgerFedError as error:
-        return certified.with_notes(f"This member's own results are missing: {error}.")
+        why = error_wording(error, "its node has made none yet, or cannot read its data")
+        return certified.with_notes(compose("This member's own results are missing: {}.", why))
 
 
 def study_in(home: Path, config: FederationConfig) -> Study:

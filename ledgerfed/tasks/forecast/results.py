@@ -5,8 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.audit.results.value import Curve, LineChart, Results, Table
+from ledgerfed.audit.results.value import Curve, Grid, LineChart, Results, Table
 from ledgerfed.data.series.frequency import Rule
+from ledgerfed.display.numbers import readable
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
@@ -39,13 +41,27 @@ def with_own_forecasts(home: Path, certified: Results) -> Results:
     table = Table.of_records(
         shown.to_dict("records"),
         name="forecasts",
+        heading="Forecasts",
         title=f"{basis.measured}, by the model of round {found['round'].max()}",
         notes=(
-            "times with a zone are in UTC; `ledgerfed forecast` forecasts anew, from your table as it is",
+            Wording(
+                "times with a zone are in UTC; `ledgerfed forecast` forecasts anew, from your table as it is",
+                "times with a zone are in UTC",
+            ),
         ),
         figures=[_chart(shown, basis.measured)],
+        page_grid=_grid(shown),
     )
     return certified.with_tables(table)
+
+
+def _grid(forecasts: pd.DataFrame) -> Grid:
+    """Return the rows with each prediction interval in one cell."""
+    rows = []
+    for row in forecasts.to_dict("records"):
+        intervals = (" to ".join(readable(row[end]) for end in band(level)) for level in LEVELS)
+        rows.append((str(row[SERIES]), str(row[TIME]), readable(row[MODEL]), *intervals))
+    return Grid(("Series", "Time", "Forecast", *(f"{level:g} % interval" for level in LEVELS)), tuple(rows))
 
 
 def _chart(forecasts: pd.DataFrame, measured: str) -> LineChart:

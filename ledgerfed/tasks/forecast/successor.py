@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ledgerfed.display.wording import Wording
+from ledgerfed.membership.data_use import modality_holds
 from ledgerfed.membership.modality_tables import kept_notes, kept_settings, settings_of, spelled
-from ledgerfed.membership.settings_words import in_words
+from ledgerfed.membership.settings_words import in_words, plain_value
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.tasks.forecast.init import choices_of, surveyed
 from ledgerfed.tasks.forecast.lines import with_options
@@ -55,9 +57,14 @@ def decisions_in_words(decisions: Decisions) -> dict[str, str]:
         ),
         **{f"column {name}": "a number that is known ahead" for name in decisions.columns},
         **{f"column {name}": "0 or 1, known ahead" for name in decisions.flags},
-        **{f"covariate {one.name}": f"lags {spelled(one.lags)}" for one in decisions.observed},
         **{
-            f"modality {one.name}": f"encoder {one.encoder}, {spelled(one.settings)}"
+            f"covariate {one.name}": Wording(f"lags {spelled(one.lags)}", f"lags {plain_value(one.lags)}")
+            for one in decisions.observed
+        },
+        **{
+            f"modality {one.name}": Wording(
+                f"encoder {one.encoder}, {spelled(one.settings)}", modality_holds(one)
+            )
             for one in decisions.encodings
         },
     }

@@ -11,17 +11,21 @@ from typing import TYPE_CHECKING, Final
 from ledgerfed.audit.results.odds_ratios import OddsRatio
 from ledgerfed.audit.results.value import Results, Table
 from ledgerfed.audit.scheme_results import odds_ratio_table
+from ledgerfed.display.wording import Wording, error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.tasks.risk.drift.watch import measure_drift
+from ledgerfed.tasks.risk.measures_grid import measures_grid
 from ledgerfed.tasks.risk.member import NO_OWN_CASES, RiskMember
 from ledgerfed.tasks.risk.model.measuring import CENSORED, WEIGHTED
-from ledgerfed.tasks.risk.model.model_kinds import LEGEND
+from ledgerfed.tasks.risk.model.model_kinds import KIND, LEGEND
 
 if TYPE_CHECKING:
     import pandas as pd
 
-PREDICT: Final = "`ledgerfed predict` ranks your patients or machines by their risks."
+PREDICT: Final = Wording("`ledgerfed predict` ranks your patients or machines by their risks.")
+"""A site's custodian has the risk list for that."""
+_UNMEASURED: Final = "this site's outcomes cannot be read, or are too few"
 
 
 def with_own_model(member: RiskMember, certified: Results) -> Results:
@@ -36,7 +40,12 @@ def with_own_model(member: RiskMember, certified: Results) -> Results:
     compare = cache(lambda: member.compare(certified=True))
     personal = comparison_table(lambda: compare()[:-1], [compared_on(member.privacy), LEGEND])
     shared = comparison_table(lambda: compare()[-1:], [compared_on(member.privacy)])
-    shared = replace(shared, name="certified", title="The certified model on your own cases")
+    shared = replace(
+        shared,
+        name="certified",
+        heading="Certified model at this site",
+        title="The certified model on your own cases",
+    )
     return certified.with_tables(
         odds_ratio_table(member.basis, terms, notes), personal, shared, drift_table(member)
     ).with_notes(PREDICT)
@@ -44,12 +53,17 @@ def with_own_model(member: RiskMember, certified: Results) -> Results:
 
 def drift_table(member: RiskMember) -> Table:
     """Return the certified model's measures on the baseline and on later cases, or why there are none."""
-    named = {"name": "drift", "title": "The certified model on your earlier and later cases"}
+    named = {
+        "name": "drift",
+        "heading": "Drift",
+        "title": "The certified model on your earlier and later cases",
+    }
     try:
         drift = measure_drift(member)
     except LedgerFedError as error:
-        return Table.of_records((), **named, status="failed", problem=str(error))
-    return Table.of_records(drift.rows(), **named, notes=(drift.verdict(),))
+        return Table.of_records((), **named, status="failed", problem=error_wording(error, _UNMEASURED))
+    rows = drift.rows()
+    return Table.of_records(rows, **named, notes=(drift.verdict(),), page_grid=measures_grid(rows, "period"))
 
 
 def compared_on(privacy: SecureSum | None) -> str:
@@ -63,11 +77,15 @@ def compared_on(privacy: SecureSum | None) -> str:
 
 def comparison_table(compare: Callable[[], pd.DataFrame], notes: Iterable[str]) -> Table:
     """Return the measures on the member's own cases, or why there are none."""
-    named = {"name": "comparison", "title": "The models on your own cases"}
+    named = {
+        "name": "comparison",
+        "heading": "Personal and local model",
+        "title": "The models on your own cases",
+    }
     try:
         frame = compare()
     except LedgerFedError as error:
-        return Table.of_records((), **named, status="failed", problem=str(error))
-    return Table.of_records(
-        frame.to_dict("records"), **named, notes=(*notes, *[WEIGHTED] * (CENSORED in frame))
-    )
+        return Table.of_records((), **named, status="failed", problem=error_wording(error, _UNMEASURED))
+    rows = frame.to_dict("records")
+    notes = (*notes, WEIGHTED) if CENSORED in frame else tuple(notes)
+    return Table.of_records(rows, **named, notes=notes, page_grid=measures_grid(rows, KIND))

@@ -6,14 +6,18 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from ledgerfed.audit.results.feature_words import column_words
 from ledgerfed.data.modalities.source import plain
+from ledgerfed.display.wording import Wording, compose, join
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.data_use import modality_holds
 from ledgerfed.membership.modality_tables import ModalitySettings, kept_notes, settings_of, spelled
+from ledgerfed.membership.settings_words import plain_value
 from ledgerfed.node.runtime.proposal import Proposal, Request
 from ledgerfed.options import given_for
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import BOUNDS
-from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape, regime_in_words
+from ledgerfed.protocol.risk_basis import AUTO, Column, RiskBasis, Shape, regime_in_words
 from ledgerfed.tasks.risk.cohort_files import has_attributes
 from ledgerfed.tasks.risk.init import proposal_of, risk_founder
 from ledgerfed.tasks.risk.model.needed_history import history_in_words
@@ -113,7 +117,11 @@ def _names(given: str | Sequence[str]) -> list[str]:
 def basis_in_words(basis: RiskBasis) -> dict[str, str]:
     """Return outcome, predictors and model by subject."""
     within = f", within {basis.horizon}; a case every {basis.every}" if basis.horizon else ""
-    units = [f"{c.label} {c.centre} ± {c.scale}" for c in basis.columns if c.shape in _WITH_UNITS]
+    units = [
+        compose("{} {} ± {}", _scaled(basis, column), column.centre, column.scale)
+        for column in basis.columns
+        if column.shape in _WITH_UNITS
+    ]
     return {
         "outcome": f"{basis.outcome}{within}",
         **dict(_predictors(basis)),
@@ -124,13 +132,19 @@ def basis_in_words(basis: RiskBasis) -> dict[str, str]:
         **({"regime": regime_in_words(basis.points)} if basis.points else {}),
         **({"interactions": _rules_in_words(basis)} if basis.rules else {}),
         "cut": f"at {basis.limit} scales from the centre" if basis.limit else "nowhere",
-        "ranges" if basis.has_ranges else "units": "; ".join(units),
+        "ranges" if basis.has_ranges else "units": join("; ", units),
     }
 
 
 def _rules_in_words(basis: RiskBasis) -> str:
-    listed = "; ".join(rule.label for rule in basis.rules)
-    return f"each approval may add rules, which take the places of the last of these: {listed}"
+    listed = join("; ", (column_words(basis, column) for column in basis.columns if column.rule))
+    return compose("each approval may add rules, which take the places of the last of these: {}", listed)
+
+
+def _scaled(basis: RiskBasis, column: Column) -> str:
+    """Return what a column's centre and scale are of."""
+    logarithm = "" if column.log_shift is None else "logarithm of "
+    return Wording(column.label, logarithm, column_words(basis, column))
 
 
 def _predictors(basis: RiskBasis) -> Iterator[tuple[str, str]]:
@@ -141,13 +155,14 @@ def _predictors(basis: RiskBasis) -> Iterator[tuple[str, str]]:
             others and spelled(others),
             one.weights and f"weights {one.weights}",
         ]
-        yield f"modality {one.name}", ", ".join(map(str, filter(None, parts)))
+        yield f"modality {one.name}", Wording(", ".join(map(str, filter(None, parts))), modality_holds(one))
         variables, levels, missing = (one.settings.get(key) for key in ("variables", "levels", "missing"))
         for name in variables if isinstance(variables, list) else ():
-            kind = spelled(levels[name]) if isinstance(levels, Mapping) and name in levels else "a number"
-            codes = (
-                f", missing {spelled(missing[name])}"
-                if isinstance(missing, Mapping) and name in missing
-                else ""
-            )
-            yield f"predictor {name} of {one.name}", kind + codes
+            kind = _listed(levels[name]) if isinstance(levels, Mapping) and name in levels else "a number"
+            if isinstance(missing, Mapping) and name in missing:
+                kind = compose("{}, missing {}", kind, _listed(missing[name]))
+            yield f"predictor {name} of {one.name}", kind
+
+
+def _listed(values: object) -> str:
+    return Wording(spelled(values), plain_value(values))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ledgerfed.audit.results.study_model import on_epsilon
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.membership.data_use import DataUse, Read
 from ledgerfed.membership.naming_consent import NAMED, WHAT_NAMING_OPENS, can_name_sites
 from ledgerfed.membership.wanted_columns import WantedColumn
@@ -22,7 +23,8 @@ def data_use(plan: AnalysisPlan) -> DataUse:
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
     results = [*map(analysis_in_words, plan.analyses)]
     if can_name_sites(plan):
-        results.append(f"only if this site consents (--option {NAMED}=true): {WHAT_NAMING_OPENS}")
+        option = Wording(f" (--option {NAMED}=true)")
+        results.append(compose("only if this site consents{}: {}", option, WHAT_NAMING_OPENS))
     use = DataUse(
         reads=(
             Read(table, tuple(variable.name for variable in plan.variables if variable.expression is None)),

@@ -23,6 +23,7 @@ from typing import Final
 
 from ledgerfed.audit.results.study import NEAR, Shown
 from ledgerfed.audit.results.value import RUNNING
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.analysis_plan import ROUND_TO, AnalysisPlan
 from ledgerfed.tasks.statistics.row_sets import Definition, RowSet, conditions_of, row_sets
 
@@ -77,14 +78,18 @@ def _output(study: str | None, result: Shown) -> _Output:
 
 def _weakened_redaction(plan: AnalysisPlan) -> Iterator[str]:
     if plan.min_cell < USUAL_MIN_CELL:
-        yield (
-            f"Its plan has min_cell = {plan.min_cell}, below the usual {USUAL_MIN_CELL}, so it can show "
-            "figures of very few patients."
+        yield compose(
+            "Its plan has {}{}, below the usual {}, so it can show figures of very few patients.",
+            Wording("min_cell = ", "a smallest count of "),
+            plan.min_cell,
+            USUAL_MIN_CELL,
         )
     if plan.round_to is not None and plan.round_to < ROUND_TO:
-        yield (
-            f"Its plan has round_to = {plan.round_to}, below the usual {ROUND_TO}, so differences of its "
-            "counts can show very few patients."
+        yield compose(
+            "Its plan has {}{}, below the usual {}, so differences of its counts can show very few patients.",
+            Wording("round_to = ", "counts rounded to "),
+            plan.round_to,
+            ROUND_TO,
         )
 
 

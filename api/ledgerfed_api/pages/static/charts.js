@@ -1,4 +1,4 @@
-// Draws each figure[data-chart] (pages/figures.py) with uPlot. Colours and dashes come from page.css, and names are set as text.
+// Draws each figure[data-chart] (pages/figures.py) with uPlot. Colours and dashes come from results.css, and names are set as text.
 const FONT = "12px system-ui, sans-serif", charts = new Map();
 const ruler = Object.assign(document.createElement("canvas").getContext("2d"), { font: FONT });
 const widthOf = texts => Math.max(0, ...texts.map(text => ruler.measureText(text).width));

@@ -13,6 +13,7 @@ from ledgerfed.audit.results.study_words import Table
 from ledgerfed.audit.results.validation.cells import bands_of
 from ledgerfed.audit.results.validation.groups import Groups, Record, groups_of, is_weighted, leading_record
 from ledgerfed.audit.results.validation.spread import MEASURE_NAMES
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.validation import Validation
 
@@ -116,7 +117,11 @@ def _on_sites(table: Table, plan: AnalysisPlan) -> Iterator[str]:
             )
         if not has_mean:
             what = "prediction interval" if has_test else "test of heterogeneity"
-            yield (
-                f"there is no {what}{of_what}: so that no site's own estimate shows, the test needs those of "
-                f"min_sites = {plan.min_sites} sites, and the interval one more"
+            yield compose(
+                "there is no {}{}: so that no site's own estimate shows, the test needs those of {}{} sites, "
+                "and the interval one more",
+                what,
+                of_what,
+                Wording("min_sites = "),
+                plan.min_sites,
             )

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from ledgerfed.display.wording import compose, error_wording
 from ledgerfed.errors import StoreError
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.node.runtime.storage.directory import own_signer, require_founded
@@ -38,7 +39,8 @@ def exposures_in_words(record: StudyRecord) -> tuple[str, ...]:
         now = exposures.of(record, with_accepted=True)
         absent = exposures.of(record, without=me, with_accepted=True) if may_decline else []
     except StoreError as error:
-        return (f"what the differences from earlier studies show is not known: {error}",)
+        why = error_wording(error, "a file of this site's cannot be read; tell your IT")
+        return (compose("what the differences from earlier studies show is not known: {}", why),)
     sentences = [*_words(own, now, absent)]
     named = [*now, *(exposure for exposure in absent if exposure.site == own)]
     for earlier in dict.fromkeys(exposure.earlier for exposure in named):

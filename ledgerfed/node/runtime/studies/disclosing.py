@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Final
 
+from ledgerfed.display.wording import Wording, change_both, compose, error_wording, join
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.data_use import DataUse, Read
 from ledgerfed.membership.disclosure import DISCLOSURES
@@ -122,7 +123,11 @@ class StudyDisclosure:
             Section("leaves", "What leaves this site", self.leaves),
             Section("how_often", "How often", self.how_often),
             Section("traffic", "Bandwidth and disk", self.traffic),
-            Section("readers", "Who can read it", tuple(f"{one.who}: {one.what}" for one in self.readers)),
+            Section(
+                "readers",
+                "Who can read it",
+                tuple(compose("{}: {}", reader.who, reader.what) for reader in self.readers),
+            ),
             *(
                 Section(f"size_{size.members}", f"With {size.members} members ({size.when})", lines)
                 for size, lines in zip(self.sizes, notes, strict=True)
@@ -153,15 +158,16 @@ class StudyDisclosure:
             )
         answers = {
             "What is read": "; ".join(map(str, self.reads)),
-            "What is computed": "; ".join(self.results) or f"a model of the task {self.task}",
+            "What is computed": join("; ", self.results) or f"a model of the task {self.task}",
             "What leaves this site": _sentences(leaves, *self.traffic),
             "Who can see this site's own figures": _sentences(*exposed, sees),
         }
         risk = _sentences(self.at_worst, _LEAVING)
         if not self.weakened:
             return answers | {"What is at risk": risk}
-        warning = (
-            f"redaction is weakened, so released results can show single patients: {'; '.join(self.weakened)}"
+        warning = compose(
+            "redaction is weakened, so released results can show single patients: {}",
+            join("; ", self.weakened),
         )
         return {"What is at risk": _sentences(warning, risk)} | answers
 
@@ -175,7 +181,11 @@ class StudyDisclosure:
 
 
 def _sentences(first: str, *others: str) -> str:
-    return ". ".join([first, *(one[0].upper() + one[1:] for one in others)])
+    return join(". ", [first, *(change_both(_capitalize, other) for other in others)])
+
+
+def _capitalize(text: str) -> str:
+    return text[:1].upper() + text[1:]
 
 
 def disclosure_of(record: StudyRecord, named: str | None = None, least: int | None = None) -> StudyDisclosure:
@@ -188,15 +198,19 @@ def disclosure_of(record: StudyRecord, named: str | None = None, least: int | No
         return _unknown(
             record,
             counts,
-            f"{task!r} is no task of this release, and no plug-in is loaded unless you name it; if you trust "
-            f"its code, install it and add --task {task}",
+            Wording(
+                f"{task!r} is no task of this release, and no plug-in is loaded unless you name it; if you "
+                f"trust its code, install it and add --task {task}",
+                f"{task!r} is a plug-in; only your IT can read its code, install it and approve the study",
+            ),
         )
     try:
         sizes = _sizes(record, counts)
         use = task_for(sizes[0][2]).data_use(sizes[0][2])
     except LedgerFedError as error:
+        why = error_wording(error, "your IT can see why")
         return _unknown(
-            record, counts, f"its settings cannot be used here, so it cannot be approved: {error}"
+            record, counts, compose("its settings cannot be used here, so it cannot be approved: {}", why)
         )
     return _known(use, sizes)
 
@@ -329,8 +343,9 @@ def _insiders(configs: Sequence[FederationConfig], members: Sequence[int]) -> It
     yield Reader(
         "auditors", "whoever gets an audit bundle, or a reader key for exact totals, from a member", what
     )
-    weakened = "; ".join(_weakened(configs[0]))
-    released = f"results with weakened redaction: {weakened}" if weakened else "redacted and rounded results"
+    released = "redacted and rounded results"
+    if weakened := _weakened(configs[0]):
+        released = compose("results with weakened redaction: {}", join("; ", weakened))
     yield Reader("public", "readers of a released table, and of any other key", released)
 
 

@@ -14,6 +14,7 @@ from typing import Final
 
 from ledgerfed.audit.model_validations import ModelValidations, ValidationStudy, validated_model
 from ledgerfed.audit.study import Study
+from ledgerfed.display.wording import Wording, compose, error_wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import configuration_for
@@ -31,9 +32,10 @@ from ledgerfed.store.study_folders import STUDIES, consortium_home, is_study, st
 
 Load = Callable[[Path, CertifiedModel], ValidationStudy]
 """Reads the exact validation in a study's folder."""
-_WITHOUT_NODE: Final = (
+_WITHOUT_NODE: Final = Wording(
     "On nodes, a member proposes its validation with `ledgerfed study validate`; `ledgerfed validate` "
-    "measures an exported model on a table."
+    "measures an exported model on a table.",
+    "A member's custodian can propose its validation.",
 )
 
 
@@ -78,7 +80,11 @@ def site_validations(
         studies=tuple(studies),
         next_step=_next_step(name, fitted, studies),
         gaps=tuple(
-            f"The study “{lost}” cannot be read, and may be a validation: see `ledgerfed study show {lost}`."
+            compose(
+                "The study “{}” cannot be read, and may be a validation: {}.",
+                lost,
+                Wording(f"see `ledgerfed study show {lost}`", "tell your IT"),
+            )
             for lost in unreadable
             if audience.reads(book.home / STUDIES / lost)
         ),
@@ -116,7 +122,9 @@ def _read_study(
         assert exact.study is not None
         screened = audience.screen(folder, exact.study)
     except LedgerFedError as error:
-        why = str(error) if audience.sees_errors else "it cannot be read; the site's custodian sees why"
+        why = "it cannot be read; the site's custodian sees why"
+        if audience.sees_errors:
+            why = error_wording(error, "it cannot be read; tell your IT")
         return ValidationStudy(name=record.name, model=model, absence=why)
     return replace(exact, name=record.name, study=screened, sites=read_names(folder))
 
@@ -131,7 +139,16 @@ def _without_rounds(record: StudyRecord) -> str:
 def _next_step(name: str, fitted: Manifest, studies: list[ValidationStudy]) -> str:
     command = f"`ledgerfed study validate {shlex.quote(name)}`"
     if own := [study.name for study in studies if study.is_of(fitted) and study.name]:
-        return f"`ledgerfed study show {own[-1]}` says more, and {command} proposes another validation."
+        return Wording(
+            f"`ledgerfed study show {own[-1]}` says more, and {command} proposes another validation.",
+            "A custodian can propose another validation on the study's page.",
+        )
     if fitted.fit is not None and not fitted.fit.converged:
-        return f"Once the fit has finished, a member proposes its validation with {command}."
-    return f"A member proposes its validation with {command}."
+        return Wording(
+            f"Once the fit has finished, a member proposes its validation with {command}.",
+            "Once the fit has finished, a custodian can propose its validation on the study's page.",
+        )
+    return Wording(
+        f"A member proposes its validation with {command}.",
+        "A custodian can propose its validation on the study's page.",
+    )

@@ -6,7 +6,9 @@ import json
 from collections.abc import Mapping
 from dataclasses import MISSING, asdict, fields
 from pathlib import Path
+from typing import Final
 
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import LedgerFedError, NotFoundError
 from ledgerfed.membership.endpoint_note import read_endpoint_note
 from ledgerfed.membership.secure_settings import mode_of
@@ -17,6 +19,25 @@ from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.node.runtime.storage.directory import require_founded
 from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.privacy import SECURE_SUM
+
+_SUBJECTS: Final = {
+    "min_cell": "counts are redacted below",
+    "round_to": "counts are rounded to",
+    "rows_per_column": "rows for each term of a model",
+    "min_sites": "fewest sites for a spread between sites",
+    "id_col": "patients' ids",
+    "visit_col": "visits",
+    "cluster_col": "rows are clustered by",
+    "min_members": "fewest members in a sum",
+    "min_cases": "fewest cases behind an update",
+    "min_series": "fewest series behind an update",
+    "holders": "members that hold shares",
+    "most": "most members",
+    "ridge": "ridge penalty",
+    "short_term": "short-term model",
+    "window_seconds": "seconds for each step of a round",
+    "anchor_every": "rounds between anchors",
+}
 
 
 def settings_in_words(settings: Settings) -> dict[str, str]:
@@ -30,9 +51,20 @@ def settings_in_words(settings: Settings) -> dict[str, str]:
 
 
 def for_people(settings: Mapping[str, str]) -> dict[str, str]:
-    """Return settings in words as people read them: an ordinary member's size is nobody's exact count."""
+    """Return settings in words as people read them: an ordinary member's size is nobody's exact count.
+
+    A subject that is a setting's key has a plain form.
+    """
     rough = ("cases", "patients") if settings.get("privacy") == SECURE_SUM else ()
-    return {key: f"about {text} for each member" if key in rough else text for key, text in settings.items()}
+    texts = {key: f"about {text} for each member" if key in rough else text for key, text in settings.items()}
+    if texts.get("privacy") == SECURE_SUM:
+        texts["privacy"] = Wording(SECURE_SUM, "secure aggregation")
+    return {_word_subject(key): text for key, text in texts.items()}
+
+
+def _word_subject(key: str) -> str:
+    """Return a subject with its plain form; one with a space has a user's name, which stays."""
+    return key if " " in key else Wording(key, _SUBJECTS.get(key, key.replace("_", " ")))
 
 
 def proposed_in_words(record: StudyRecord, *, loads: bool) -> dict[str, str]:
@@ -42,7 +74,7 @@ def proposed_in_words(record: StudyRecord, *, loads: bool) -> dict[str, str]:
             return settings_in_words(settings_of(record.proposal))
         document = json.loads(record.proposal.settings)
     except (LedgerFedError, ValueError, RecursionError) as error:
-        return {"unreadable": str(error)}
+        return {"unreadable": Wording(str(error), "your IT can see why", is_for_it=True)}
     return in_words(document if isinstance(document, dict) else {"settings": document})
 
 

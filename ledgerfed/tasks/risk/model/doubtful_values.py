@@ -23,9 +23,12 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.audit.results.feature_words import value_words
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Flags, Scale
 from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.display.labels import Labels
+from ledgerfed.display.wording import column_name, plain_of
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.model.checks import FACTOR, LEVELS, Variable, usual
 from ledgerfed.tasks.risk.model.confirmed_units import Confirmed, unconfirmed
@@ -60,12 +63,20 @@ def checked_values(
     cases: int,
     left_out: Collection[Variable] = (),
     confirmed: Collection[Confirmed] = (),
+    labels: Labels | None = None,
 ) -> dict[str, list[str]]:
     """Return the columns `doubts` and `clipped`, with a text for each case that is empty if all is well.
 
     A doubt is "albumin.last 29 is outside the expected 1.53 to 5.13 and was cut to 5.13", and another value
-    that was cut "sodium.min 120 to 124". Variables `left_out` count as missing.
+    that was cut "sodium.min 120 to 124". Variables `left_out` count as missing. With `labels`, which may be
+    empty, features are in the words of a page.
     """
+
+    def name_value(column: Column, value: float) -> str:
+        if labels is None:
+            return f"{column.feature} {value:.6g}"
+        return plain_of(value_words(basis, column.modality, column.feature, f"{value:.6g}"), labels)
+
     said: list[list[str]] = [[] for _ in range(cases)]
     clipped: list[list[str]] = [[] for _ in range(cases)]
     asked = _by_variable(basis, unconfirmed(encoded, confirmed))
@@ -76,19 +87,21 @@ def checked_values(
             found = ~np.isnan(one.values) if variable in left_out else _doubtful(one, judged)
             for case in np.flatnonzero(found & ~named):
                 value = float(one.values[case])
-                said[case].append(_in_words(one.column, value, basis.limit, unused=variable in left_out))
+                doubt = _in_words(one.column, value, basis.limit, unused=variable in left_out)
+                said[case].append(f"{name_value(one.column, value)} {doubt}")
             named |= found
         for one in features if basis.limit and variable not in left_out else ():
             found = np.abs(standardised(one.column, one.values)) > basis.limit
             for case in np.flatnonzero(found & ~named):
                 value = float(one.values[case])
                 clipped[case].append(
-                    f"{one.column.feature} {value:.6g} to {_cut(one.column, value, basis.limit):.4g}"
+                    f"{name_value(one.column, value)} to {_cut(one.column, value, basis.limit):.4g}"
                 )
             named |= found
     for texts, unread in zip(said, unread_predictors(basis, encoded, cases), strict=True):
         if unread:
-            texts.append(f"{', '.join(unread)}: missing or unreadable, so taken as unknown")
+            names = unread if labels is None else [plain_of(column_name(name), labels) for name in unread]
+            texts.append(f"{', '.join(names)}: missing or unreadable, so taken as unknown")
     return {"doubts": ["; ".join(texts) for texts in said], "clipped": [_first(texts) for texts in clipped]}
 
 
@@ -173,11 +186,10 @@ def _cut(column: Column, value: float, limit: int) -> float:
 
 
 def _in_words(column: Column, value: float, limit: int, *, unused: bool) -> str:
-    named = f"{column.feature} {value:.6g}"
     low, high = _ends(column, RANGE)
     expected = f"the expected {max(low, _floor(column)):.4g} to {high:.4g}"
     if unused:
-        return f"{named} was not used, as the member's own values are mostly far from {expected}"
+        return f"was not used, as the member's own values are mostly far from {expected}"
     used = _cut(column, value, limit)
     done = "used as it is" if used == value else f"cut to {used:.4g}"
-    return f"{named} is outside {expected} and was {done}"
+    return f"is outside {expected} and was {done}"

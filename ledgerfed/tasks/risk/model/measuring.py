@@ -16,13 +16,15 @@ from ledgerfed.data.gain import Losses, gain_over_units
 from ledgerfed.data.metrics import all_measures
 from ledgerfed.data.modalities.encoder import Flags
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.tasks.risk.model.cohort import Cohort
 
 CENSORED: Final = "censored"
 """The column that only tables of weighted figures have."""
-WEIGHTED: Final = (
-    "the figures are weighted for censoring (IPCW); `left_out` counts cases at times since entry from which "
-    "too few were followed for a whole horizon"
+WEIGHTED: Final = compose(
+    "the figures are weighted for censoring (IPCW); {} counts cases at times since entry from which too few "
+    "were followed for a whole horizon",
+    Wording("`left_out`", "“left out”"),
 )
 
 

@@ -16,6 +16,7 @@ from ledgerfed.data.modalities.outcomes import latest_cases, read_cases
 from ledgerfed.data.modalities.patient_table import Roles
 from ledgerfed.data.modalities.read import Data
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.display.labels import Labels
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.model import GlobalModel
@@ -78,6 +79,7 @@ class Predictor:
     The log odds are those of `shared_part` [d] on features that the global model has completed, plus those
     of `own_part` [d] on the columns of the `local` model. `covariance` and `own_covariance` [d, d] are
     theirs; the first is None if the model has no precision, and the member too few cases to estimate it.
+    With `labels`, which may be empty, reasons and doubts name features as a page does.
     """
 
     basis: RiskBasis
@@ -90,6 +92,7 @@ class Predictor:
     local: LocalFit | None = None
     own_covariance: Floats | None = None
     overlap: Overlap = field(default_factory=Overlap)
+    labels: Labels | None = None
 
     @classmethod
     def of(
@@ -192,7 +195,7 @@ class Predictor:
         done with them; `clipped` names the others that were cut.
         `since_entry` [n] is in horizons; without it, all cases are at entry.
         """
-        checked = checked_values(self.basis, encoded, cases, self.left_out, self.confirmed)
+        checked = checked_values(self.basis, encoded, cases, self.left_out, self.confirmed, self.labels)
         basis, encoded = self.basis, without(encoded, self.left_out)
         design = design_of(basis, encoded, cases)
         terms, baseline = self._terms(design)
@@ -215,7 +218,7 @@ class Predictor:
             **{
                 f"contribution-{name}": terms[:, owner == m].sum(1) for m, name in enumerate(basis.modalities)
             },
-            "reasons": reasons(basis, encoded, design, terms),
+            "reasons": reasons(basis, encoded, design, terms, self.labels),
             **checked,
             "doubts": self.overlap.doubts(basis, design, checked["doubts"]),
             **shown_since_entry(basis, since_entry, cases),

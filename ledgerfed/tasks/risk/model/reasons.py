@@ -8,9 +8,12 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.audit.results.feature_words import column_words, flag_words, value_words
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.data.modalities.static import Indicator
 from ledgerfed.data.series.arrays import Floats
+from ledgerfed.display.labels import Labels
+from ledgerfed.display.wording import column_name, compose, plain_of
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.tasks.risk.model.checks import Variable
 from ledgerfed.tasks.risk.model.units import Design
@@ -20,11 +23,18 @@ LEAST: Final = 0.05
 """A variable is a reason if it adds at least so much to the log odds."""
 
 
-def reasons(basis: RiskBasis, encoded: Mapping[str, Encoded], design: Design, terms: Floats) -> list[str]:
+def reasons(
+    basis: RiskBasis,
+    encoded: Mapping[str, Encoded],
+    design: Design,
+    terms: Floats,
+    labels: Labels | None = None,
+) -> list[str]:
     """Return a text for each case, such as "GCS.last 4 (+0.81); Age 88 (+0.52)"; `terms` are [n, columns].
 
     A variable's columns are summed, and its feature with the largest part is shown. The coordinates of an
-    embedding count as one variable, and so does a rule, where it holds.
+    embedding count as one variable, and so does a rule, where it holds. With `labels`, which may be empty,
+    features are in the words of a page.
     """
     places = {(name, f.name): (f, k) for name, found in encoded.items() for k, f in enumerate(found.features)}
     by_variable: dict[Variable, list[int]] = defaultdict(list)
@@ -43,9 +53,14 @@ def reasons(basis: RiskBasis, encoded: Mapping[str, Encoded], design: Design, te
     def reason(case: int, group: int) -> str:
         column = basis.columns[largest[group][case]]
         if column.rule is not None:
-            return f"{column.label} ({sums[group, case]:+.2f})"
+            said = column.label if labels is None else plain_of(column_words(basis, column), labels)
+            return f"{said} ({sums[group, case]:+.2f})"
         feature, k = places[column.modality, column.feature]
-        said = _in_words(column.modality, feature, encoded[column.modality].values[case, k])
+        value = encoded[column.modality].values[case, k]
+        if labels is None:
+            said = _in_words(column.modality, feature, value)
+        else:
+            said = plain_of(_for_page(basis, column.modality, feature, value), labels)
         return f"{said} ({sums[group, case]:+.2f})"
 
     order, has_data = np.argsort(-sums, 0)[:SHOWN].T, np.asarray(design.present.any(1))
@@ -65,3 +80,15 @@ def _in_words(modality: str, feature: Feature, value: float) -> str:
     if feature.statistic == "count":
         return f"{feature.variable} measured {np.expm1(value):.0f} times"
     return f"{feature.name} {value:.4g}"
+
+
+def _for_page(basis: RiskBasis, modality: str, feature: Feature, value: float) -> str:
+    if feature.scale is Scale.EMBEDDING:
+        return modality
+    if isinstance(feature, Indicator):
+        return compose("{} is {}", column_name(feature.variable), "missing" if value else "recorded")
+    if feature.scale is Scale.FLAG:
+        return flag_words(basis, modality, feature.name, is_set=bool(value))
+    if feature.statistic == "count":
+        return compose("{} measured {:.0f} times", column_name(feature.variable), np.expm1(value))
+    return value_words(basis, modality, feature.name, f"{value:.4g}")

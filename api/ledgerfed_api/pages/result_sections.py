@@ -1,0 +1,128 @@
+"""Any task's tables and figures as sections of a page, with the answer first and the method folded away.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+
+from jinja2 import Environment, PackageLoader
+from markupsafe import Markup
+
+from ledgerfed.audit.figures import svg_of
+from ledgerfed.audit.page_reader import PageReader
+from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
+from ledgerfed.audit.results.value import (
+    MOST_ROWS,
+    NOT_FINISHED,
+    Figure,
+    ForestPlot,
+    Grid,
+    Results,
+    Routine,
+    Table,
+)
+from ledgerfed.audit.risk_sections import templates
+from ledgerfed.audit.scheme_results import ROUNDS_TABLE
+from ledgerfed.audit.study import SIZES
+from ledgerfed.display.labels import Label, Labels
+from ledgerfed.display.wording import is_for_it
+from ledgerfed.protocol.analysis_plan import LONGEST_LABEL, Regression, Variable
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Section:
+    """A table as a page has it.
+
+    Attributes:
+        reader: whose labels include those of the table's terms.
+        warnings: the notes that may change a decision; `method` has the others.
+        is_folded: whether it tells only how the study went, beside other tables.
+    """
+
+    stem: str
+    table: Table
+    reader: PageReader
+    grid: Grid
+    figures: Sequence[Figure]
+    warnings: Sequence[str]
+    method: Sequence[str]
+    is_folded: bool
+
+
+def page_sections(
+    results: Results, reader: PageReader, csv_link: Callable[[str], str] | None = None
+) -> Markup:
+    """Return the sections, in which all text is escaped; `csv_link` gives the address of a table's stem."""
+    tables = results.by_stem()
+    sections = [_section(stem, table, reader, is_alone=len(tables) == 1) for stem, table in tables.items()]
+    page = _templates().get_template("result_sections.html")
+    return Markup(
+        page.render(
+            sections=sections,
+            members=results.details.get("members", ()),
+            csv_link=csv_link,
+            sizes=SIZES,
+            not_finished=NOT_FINISHED,
+            most=MOST_ROWS,
+        )
+    )
+
+
+@cache
+def _templates() -> Environment:
+    environment = templates().overlay(loader=PackageLoader("ledgerfed_api.pages"))
+    environment.globals = {**environment.globals, "svg_of": svg_of, "is_for_it": is_for_it}
+    return environment
+
+
+def _section(stem: str, table: Table, reader: PageReader, *, is_alone: bool) -> Section:
+    method = [note for note in table.notes if isinstance(note, Routine)]
+    if isinstance(table, AnalysisTable):
+        table = _add_labels(table, reader.labels)
+        if isinstance(fit := table.shows.analysis, Regression):
+            method.append(f"the formula is {fit.formula}")
+    terms = {term: Label(title=words) for term, words in table.labels.items()}
+    reader = replace(reader, labels={**terms, **reader.labels})
+    return Section(
+        stem=stem,
+        table=table,
+        reader=reader,
+        grid=table.page_grid or table.readable,
+        figures=[_name_estimates(figure, reader) for figure in table.labelled_figures],
+        warnings=[note for note in table.notes if not isinstance(note, Routine)],
+        method=method,
+        is_folded=table.name == ROUNDS_TABLE and not isinstance(table, AnalysisTable) and not is_alone,
+    )
+
+
+def _add_labels(table: AnalysisTable, labels: Labels) -> AnalysisTable:
+    """Return an analysis as it would be if its plan had these labels and units."""
+    plan = table.shows.plan
+    if plan is None:
+        return table
+    variables = tuple(
+        _label_variable(variable, labels.get(variable.name, Label())) for variable in plan.variables
+    )
+    if variables == plan.variables:
+        return table
+    labelled = table_of(replace(table.shows, plan=replace(plan, variables=variables)))
+    return replace(labelled, name=table.name, marking=table.marking)
+
+
+def _label_variable(variable: Variable, label: Label) -> Variable:
+    title, unit = (
+        text if 0 < len(text) <= LONGEST_LABEL and text.isprintable() else None
+        for text in (label.title, label.unit)
+    )
+    return replace(variable, label=variable.label or title, measured_in=variable.measured_in or unit)
+
+
+def _name_estimates(figure: Figure, reader: PageReader) -> Figure:
+    if not isinstance(figure, ForestPlot):
+        return figure
+    estimates = [replace(estimate, label=reader.name(estimate.label)) for estimate in figure.estimates]
+    return replace(figure, estimates=estimates)
