@@ -5,11 +5,18 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import threading
 import time
 from dataclasses import asdict, replace
+from typing import Final
 
 from fastapi import Request
 
+from ledgerfed.audit.results.value import Results
+from ledgerfed.sdk.codebook.entries import Codebook
+from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, read_earlier_study
+from ledgerfed.sdk.drafting.preview import MOST_SECONDS, preview_draft
 from ledgerfed.sdk.drafts import Drafts, FieldError, Return, SavedDraft, about_field
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.store.site_record import acting, note
@@ -17,8 +24,11 @@ from ledgerfed.store.study_folders import consortium_home
 from ledgerfed_api import draft_schemas as schemas
 from ledgerfed_api.access import person_of
 from ledgerfed_api.below_path import top_of
-from ledgerfed_api.problems import ForbiddenError
+from ledgerfed_api.problems import BusyError, ForbiddenError
 from ledgerfed_api.site_desk import SIGNING
+
+_PREVIEWING: Final = threading.Lock()
+"""One preview runs at a time, so that the node keeps its other cores."""
 
 
 class DraftDesk:
@@ -59,6 +69,25 @@ class DraftDesk:
             draft = self.store.give_back(draft, returned)
             note(self.home, "return the draft", name, what=given.comment)
             return draft
+
+    def codebook(self, data: str) -> Codebook | None:
+        """Return the confirmed codebook of a data set, if the site has both."""
+        data_sets = SiteData.all(self.home)
+        return data_sets[data].codebook() if data in data_sets else None
+
+    def earlier(self, name: str | None) -> EarlierStudy | None:
+        """Return the study of a name, if one is given; NotFoundError: there is none."""
+        return read_earlier_study(self.home, name) if name else None
+
+    def preview(self, draft: SavedDraft) -> Results:
+        """Return a draft's results on generated rows; BusyError: other previews take too long."""
+        codebook, earlier = self.codebook(draft.data), self.earlier(draft.predecessor)
+        if not _PREVIEWING.acquire(timeout=MOST_SECONDS):
+            raise BusyError("other previews are running; try again in a minute")
+        try:
+            return preview_draft(draft, codebook, earlier)
+        finally:
+            _PREVIEWING.release()
 
     def own(self, name: str, verb: str) -> SavedDraft:
         """Return a draft that this person may change; ForbiddenError: it is another researcher's."""

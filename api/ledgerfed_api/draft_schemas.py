@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
-from pydantic import BaseModel, Field, JsonValue
+from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
+from ledgerfed_api.result_schemas import Result
 from ledgerfed_api.schemas import Paged, Schema
 from ledgerfed_api.site_schemas import Least, Name, Names, strict_like
 
@@ -49,6 +50,16 @@ class DraftReturn(BaseModel):
     digest: DigestAsRead = None
 
 
+class FilledForm(BaseModel):
+    """The page's form as its script sends it. Its further keys may change in any release."""
+
+    model_config = ConfigDict(
+        extra="allow", json_schema_extra={"examples": [{"data": "stroke", "action": "add"}]}
+    )
+    action: Name = Field("", description="What a button of the form does")
+    upload: str = Field("", description="A plan's file, which replaces the chosen plan")
+
+
 class ReturnedItem(Schema):
     """The `comment` with which a `person` has returned a draft at a Unix `time`."""
 
@@ -58,7 +69,7 @@ class ReturnedItem(Schema):
 
 
 class DraftItem(Schema):
-    """A draft, which waits for a custodian unless it is `returned`; `plan` is TOML, and `time` a Unix time."""
+    """A draft; unless `returned`, it waits for a custodian. `plan` is TOML, and `time` a Unix time."""
 
     name: str
     purpose: str
@@ -84,6 +95,14 @@ class DraftList(Paged):
     items: list[DraftItem]
 
 
+class DraftPreview(Schema):
+    """What a draft would give. The rows behind it are always `generated`, and never a site's."""
+
+    generated: Literal[True]
+    notes: list[str]
+    results: list[Result]
+
+
 _DRAFT: Final = {
     **{"name": "relapse", "purpose": "Who relapses", "data": "stroke", "task": "risk", "plan": ""},
     **{"settings": {}, "predecessor": None, "invite": [], "least": None, "days": 14.0},
@@ -92,6 +111,7 @@ _DRAFT: Final = {
 }
 DRAFT_EXAMPLES: Final[dict[str, dict[str, Any]]] = {
     "DraftItem": _DRAFT,
+    "DraftPreview": {"generated": True, "notes": ["No patient's row was read."], "results": []},
     "DraftList": {"items": [_DRAFT], "next_cursor": None, "next": None},
 }
 """Made-up answers for the OpenAPI document, by schema."""

@@ -149,7 +149,7 @@ class SavedDraft:
         }.items():
             with about_field(name):
                 invited_to(home, offer := replace(offer, **changes))  # type: ignore[arg-type]
-        options = self._options()
+        options = self.options()
         with about_field("plan"):
             return task_named(self.task).drafted_columns(self.plan, earlier, options)
 
@@ -161,7 +161,7 @@ class SavedDraft:
         from ledgerfed.tasks.statistics.wanted import column_counts
 
         named = data.keywords(mapping, ())
-        plan = drafted_plan(self.plan, self._earlier(data.home), self._options())
+        plan = drafted_plan(self.plan, self._earlier(data.home), self.options())
         return tuple(column_counts(source_of(named["data"], named), plan))
 
     @contextmanager
@@ -177,7 +177,7 @@ class SavedDraft:
         given = {key: getattr(self, key) for key in ("task", "predecessor", "invite", "least", "days")}
         with TemporaryDirectory() as scratch:
             (plan := Path(scratch, "plan.toml")).write_text(self.plan, "utf-8")
-            yield given | roles | self._options() | ({"options": {"plan": str(plan)}} if self.plan else {})
+            yield given | roles | self.options() | ({"options": {"plan": str(plan)}} if self.plan else {})
 
     def _earlier(self, home: Path) -> Any:
         """Return the settings of the predecessor, if there is one."""
@@ -189,7 +189,8 @@ class SavedDraft:
             raise FieldError(f"{self.predecessor!r} has another task than {self.task}", "predecessor")
         return study_settings(record.proposal)
 
-    def _options(self) -> dict[str, Any]:
+    def options(self) -> dict[str, Any]:
+        """Return the task's settings as their declared types; FieldError: one is unknown or wrong."""
         if self.task not in TASKS:
             raise FieldError(f"a task is one of {', '.join(TASKS)}; code is proposed in a terminal", "task")
         offered, found = offered_settings(self.task), {}
@@ -227,7 +228,7 @@ class Drafts:
         Raises:
             FieldError: it cannot be proposed. ConflictError: there are too many.
         """
-        _require_whole_characters(asdict(draft))
+        require_whole_characters(asdict(draft))
         draft.wanted(self._home)
         others = {other.name: other for other in self.all()}
         earlier = others.pop((replaces or draft).name, None)
@@ -248,7 +249,7 @@ class Drafts:
 
     def give_back(self, draft: SavedDraft, returned: Return) -> SavedDraft:
         """Keep and return a draft as one that waits for its author; FieldError: there is no comment."""
-        _require_whole_characters(asdict(returned))
+        require_whole_characters(asdict(returned))
         if not returned.comment.strip():
             raise FieldError("say what the author is to change", "comment")
         revision, times = secrets.token_hex(16), draft.times_returned + 1
@@ -276,7 +277,8 @@ class Drafts:
             raise StoreError(f"the draft {DRAFTS}/{path.name} cannot be read; IT can delete it") from error
 
 
-def _require_whole_characters(fields: Mapping[str, Any]) -> None:
+def require_whole_characters(fields: Mapping[str, Any]) -> None:
+    """Raise FieldError if a field has a lone surrogate, which no file or answer can hold."""
     for name, value in fields.items():
         if surrogate := _SURROGATE.search(json.dumps(value, ensure_ascii=False)):
             raise FieldError(f"{surrogate[0]!a} is half of a character; remove it", name)

@@ -64,6 +64,12 @@ def get_draft(drafts: DraftsOf, name: Name) -> schemas.DraftItem:
     return drafts.describe(drafts.store.named(name))
 
 
+@of_researchers.get("/drafts/{name}/preview", summary="A draft's results on generated rows")
+def preview_draft(drafts: DraftsOf, name: Name) -> schemas.DraftPreview:
+    """For researchers. The rows follow from the plan alone; risks and forecasts get an outline."""
+    return schemas.DraftPreview(generated=True, **drafts.preview(drafts.store.named(name)).document())
+
+
 @of_researchers.delete("/drafts/{name}", summary="Discard a draft")
 def discard_draft(drafts: DraftsOf, name: Name) -> schemas.DraftList:
     """For its author, or a custodian. The answer has the drafts that are left."""

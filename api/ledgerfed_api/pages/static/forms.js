@@ -1,27 +1,23 @@
-// Sends a form as the JSON of a REST request. A refusal keeps what was typed, and marks the field that it names.
+// Sends a form as the JSON of a REST request. A refusal keeps what was typed, and marks the fields that it names.
 import { element, forgetCheck, showCheck } from "./review.js";
 import { UNAUTHORIZED, askToSignIn } from "./session.js";
 
 const CONFLICT = 409;
-const listed = text => text.split(",").map(one => one.trim()).filter(Boolean);
+const listed = text => text.split(",").map(part => part.trim()).filter(Boolean);
 const number = text => Number.isFinite(Number(text)) ? Number(text) : text; // the server refuses the rest
-const READ = {
-  number, json: JSON.parse, true: () => true, texts: listed, numbers: text => listed(text).map(number),
-  pairs: text => Object.fromEntries(listed(text).map(pair => [pair.split("=")[0].trim(), pair.split("=").slice(1).join("=").trim() || null])),
-};
+const READ = { number, json: JSON.parse, true: () => true, numbers: text => listed(text).map(number) };
 
-function counts(control, form, route) {
-  const only = control.closest("[data-only]")?.dataset.only, needs = control.closest("[data-needs]")?.dataset.needs;
+function counts(control, route) {
+  const only = control.closest("[data-only]")?.dataset.only;
   if (!control.name || control.closest("[hidden]") || (only && only !== route)) return false;
-  if (needs && !form.elements[needs].value.trim()) return false;
   return control.type === "checkbox" ? control.checked : control.value.trim() !== "";
 }
 
 // Returns the request's body, and each control by its pointer in that body.
-async function gathered(form, route) {
+export async function gather(form, route) {
   const body = JSON.parse(form.dataset.body ?? "{}"), places = new Map(), controls = new Map();
   for (const control of form.elements) {
-    if (!counts(control, form, route)) continue;
+    if (!counts(control, route)) continue;
     const text = control.type === "file" ? await control.files[0].text() : control.value.trim();
     const keys = control.name.split("/"), path = [];
     let part = body;
@@ -38,20 +34,71 @@ async function gathered(form, route) {
   return { body, controls };
 }
 
-function refuse(form, controls, problem) {
-  const output = form.querySelector("output"), fields = [];
+export function post(address, body) {
+  return fetch(address, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
+}
+
+// Returns the control that has sent a pointer's value, or else the empty control or the group that is closest to it.
+function fieldAt(form, controls, path) {
+  const holds = own => (path + "/").startsWith(own + "/");
+  const sender = [...controls].find(([own]) => holds(own))?.[1];
+  if (sender && sender.type !== "hidden") return sender;
+  const pathOf = field => (field.dataset.field ?? field.name).replaceAll("#", "");
+  const fields = [...form.querySelectorAll("[data-field], :is(input, select, textarea)[name]:not([type=hidden])")];
+  return fields.filter(field => holds(pathOf(field))).sort((a, b) => pathOf(b).length - pathOf(a).length)[0];
+}
+
+const marks = new WeakMap();
+let marksMade = 0;
+
+export function mark(field, words) {
+  unmark(field);
+  const note = element("small", words, "refused");
+  note.id = `refused-${++marksMade}`;
+  marks.set(field, note);
+  field.setAttribute("aria-invalid", "true");
+  field.setAttribute("aria-describedby", note.id);
+  field.after(note);
+}
+
+export function unmark(field) {
+  if (!marks.has(field)) return;
+  marks.get(field).remove();
+  marks.delete(field);
+  field.removeAttribute("aria-invalid");
+  field.removeAttribute("aria-describedby");
+}
+
+// Returns each field that was marked, with its words.
+export function clearMarks(form) {
+  const fields = [...form.querySelectorAll("[aria-invalid]")].filter(field => marks.has(field));
+  const marked = fields.map(field => [field, marks.get(field).textContent]);
+  fields.forEach(unmark);
+  return marked;
+}
+
+export async function showRefusal(form, controls, answer) {
+  const output = form.querySelector("output"), problem = await answer.json(), fields = [];
+  output.replaceChildren();
+  if (answer.status === UNAUTHORIZED) {
+    output.append(askToSignIn(element("p", "", "bad"), "Then send this form again: your entries are kept."));
+    return;
+  }
   for (const { pointer, detail } of problem.errors ?? []) {
-    const path = pointer.replace(/^body\//, "");
-    const named = [...controls].find(([own]) => (path + "/").startsWith(own + "/"))?.[1];
-    const field = named ?? form.querySelector(`[data-field="${CSS.escape(path)}"], [name="${CSS.escape(path)}"]`);
-    if (!field || field.type === "hidden") { output.append(element("p", `${path}: ${detail}`, "bad")); continue; }
-    field.closest("details")?.setAttribute("open", "");
-    field.setAttribute("aria-invalid", "true");
-    field.after(element("small", detail, "refused"));
+    const path = pointer.replace(/^body\//, ""), field = fieldAt(form, controls, path);
+    if (!field) {
+      if (detail !== problem.detail) output.append(element("p", `${path}: ${detail}`, "bad"));
+      continue;
+    }
+    for (let part = field; (part = part.parentElement.closest("details"));) part.open = true;
+    mark(field, detail);
     fields.push(field);
   }
-  output.prepend(element("p", fields.length ? `Nothing was changed: ${problem.errors[0].detail}` : problem.detail, "bad"));
-  if (fields[0] && fields[0].tagName !== "FIELDSET") fields[0].focus();
+  const why = fields.length > 1 ? `${fields.length} fields are marked.` : problem.errors?.[0]?.detail;
+  output.prepend(element("p", fields.length ? `Nothing was changed: ${why}` : problem.detail, "bad"));
+  const first = form.querySelector("[aria-invalid]");
+  const control = first?.matches("input, select, textarea") ? first : first?.querySelector("input, select, button");
+  if (control) control.focus();
   else output.scrollIntoView({ block: "nearest" });
 }
 
@@ -60,21 +107,20 @@ document.addEventListener("submit", async event => {
   if (!("json" in form.dataset)) return;
   event.preventDefault();
   if (form.ariaBusy === "true" || (button.dataset.confirm && !confirm(button.dataset.confirm))) return;
-  const output = form.querySelector("output"), method = button.dataset.method ?? "POST", isCheck = "checks" in button.dataset;
-  for (const old of form.querySelectorAll(".refused")) old.remove();
-  for (const old of form.querySelectorAll("[aria-invalid]")) old.removeAttribute("aria-invalid");
+  const output = form.querySelector("output"), method = button.dataset.method, isCheck = "checks" in button.dataset;
+  clearMarks(form);
   form.ariaBusy = "true";
   if (isCheck) forgetCheck(form);
   output.replaceChildren(element("p", isCheck ? "Reading the data…" : "Working…"), document.createElement("progress"));
   try {
-    const { body, controls } = await gathered(form, button.formAction.split("/").pop());
-    const request = { method, headers: { "Content-Type": "application/json" }, body: method === "POST" ? JSON.stringify(body) : undefined };
-    const answer = await fetch(button.formAction, request), said = await answer.json();
-    output.replaceChildren();
+    const { body, controls } = await gather(form, button.formAction.split("/").pop());
+    const isPosted = !method || method === "POST";
+    const answer = await (isPosted ? post(button.formAction, body) : fetch(button.formAction, { method }));
     if (answer.status === CONFLICT) forgetCheck(form);
-    if (answer.status === UNAUTHORIZED) output.append(askToSignIn(element("p", "", "bad"), "Then send this form again: your entries are kept."));
-    else if (!answer.ok) refuse(form, controls, said);
-    else if (isCheck) showCheck(form, said);
+    if (!answer.ok) return await showRefusal(form, controls, answer);
+    const said = await answer.json();
+    output.replaceChildren();
+    if (isCheck) showCheck(form, said);
     else if (said.page === location.pathname && !location.search) location.reload();
     else location.assign(said.page ?? document.body.dataset.top + "/");
   } catch (error) {
@@ -83,27 +129,3 @@ document.addEventListener("submit", async event => {
     form.ariaBusy = null;
   }
 });
-
-function showWhatApplies() {
-  for (const part of document.querySelectorAll("[data-when]")) {
-    part.hidden = !part.dataset.when.split(" ").includes(part.closest("[data-row]").querySelector("[data-kind]").value);
-  }
-  for (const part of document.querySelectorAll("[data-unless-file]")) part.hidden = Boolean(document.querySelector("[type=file]").value);
-}
-
-document.addEventListener("change", showWhatApplies);
-
-document.addEventListener("click", event => {
-  const list = document.getElementById(event.target.dataset?.add);
-  if (!list) return;
-  const row = list.firstElementChild.cloneNode(true), renamed = name => name.replace("#0", `#${list.children.length}`);
-  row.dataset.needs = renamed(row.dataset.needs);
-  for (const control of row.querySelectorAll("[name]")) {
-    control.name = renamed(control.name);
-    if (control.tagName === "INPUT") control.value = "";
-  }
-  list.append(row);
-  showWhatApplies();
-  row.querySelector("input").focus();
-});
-showWhatApplies();

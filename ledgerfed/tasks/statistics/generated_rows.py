@@ -1,0 +1,95 @@
+"""Rows that are generated from a plan's ranges and levels alone, to show what its results will look like.
+
+Rules:
+- each column is drawn by itself, and evenly over its range or levels, so the rows hold no association;
+- a derived number is drawn too, since a difference of two such columns would leave its range;
+- events are 0 and 1, counts are whole, and an entry precedes the end of follow-up.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from math import ceil, floor
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ledgerfed.data.series.arrays import Floats
+from ledgerfed.protocol.analysis_plan import MILLION, POISSON, Variable
+from ledgerfed.tasks.statistics.codebook import Use, uses_in
+from ledgerfed.tasks.statistics.derived_columns import codebook_of
+from ledgerfed.tasks.statistics.entries import written_column
+from ledgerfed.tasks.statistics.expressions import evaluated
+from ledgerfed.tasks.statistics.formula import parse
+from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.rows import PATIENT, Rows, rows_of
+
+_USUAL_DATES: Final = (16_436, 21_915)
+"""The years 2015 to 2029, in days since 1970."""
+_SHORTEST_WHOLE_RANGE: Final = 20
+"""A number with a range of this length or more is generated in whole numbers, as ages and days are."""
+
+
+def without_derived_numbers(written: WrittenPlan) -> WrittenPlan:
+    """Return the plan in which only conditions and categories are derived."""
+    codebook, columns = codebook_of(written.columns), {}
+    for name, variable in codebook.items():
+        if variable.expression is not None:
+            value = evaluated(variable.expression, {}, codebook)
+            if not (value.levels or value.is_condition):
+                variable = replace(variable, expression=None)
+        columns[name] = written_column(variable)
+    return replace(written, columns=columns)
+
+
+def generate_rows(written: WrittenPlan, count: int, rng: np.random.Generator) -> Rows:
+    """Return so many rows for a plan `without_derived_numbers`, each of a patient of its own."""
+    plan, cells = written.finished(), dict[str, NDArray[Any]]()
+    binary = {
+        name
+        for analysis in written.analysis
+        for name, uses in uses_in(analysis, written.subset).items()
+        if Use.EVENT in uses
+    }
+    binary |= {
+        parse(entry["propensity"]).outcome.column for entry in written.analysis if "propensity" in entry
+    }
+    counts = {name for analysis in written.analysis for name in _counts_in(analysis)}
+    for variable in (variable for variable in plan.variables if variable.expression is None):
+        if variable.levels:
+            cells[variable.name] = rng.choice(np.array(variable.levels, object), count)
+        elif variable.name in binary:
+            cells[variable.name] = rng.integers(0, 2, count).astype(np.float64)
+        elif variable.is_date:
+            days = _numbers(variable, count, rng, is_whole=True).astype("timedelta64[D]")
+            cells[variable.name] = np.datetime64(0, "ms") + days
+        else:
+            cells[variable.name] = _numbers(variable, count, rng, is_whole=variable.name in counts)
+    for analysis in written.analysis:
+        start = analysis.get("entry")
+        if start in cells and not plan.codebook[start].levels:
+            earliest = (plan.codebook[start].low or 0) / MILLION
+            cells[start] = earliest + (cells[start] - earliest) / 10
+    rows = rows_of(cells, plan, place="the generated rows")
+    patients = {PATIENT: np.arange(count, dtype=np.float64)} if plan.cluster_col is not None else {}
+    return Rows({**rows.values, **patients})
+
+
+def _counts_in(analysis: Mapping[str, Any]) -> list[str]:
+    names = [analysis[key] for key in ("freq_weights", "since_entry") if key in analysis]
+    if analysis.get("family") == POISSON:
+        names.append(parse(analysis["formula"]).outcome.column)
+    return names
+
+
+def _numbers(variable: Variable, count: int, rng: np.random.Generator, *, is_whole: bool) -> Floats:
+    low, high = (variable.low or 0) / MILLION, (variable.high or 0) / MILLION
+    if variable.is_date and low < _USUAL_DATES[0] and high > _USUAL_DATES[1]:
+        low, high = _USUAL_DATES
+    if (is_whole or high - low >= _SHORTEST_WHOLE_RANGE) and ceil(low) <= floor(high):
+        return np.clip(np.floor(rng.uniform(ceil(low), floor(high) + 1, count)), low, floor(high))
+    return rng.uniform(low, high, count)
