@@ -19,6 +19,8 @@ from support.statistics.drafted_plans import ENTRIES, HIDDEN, ODD, write_as_code
 import ledgerfed as lf
 from ledgerfed.node.runtime.studies import mail
 from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.drafting.earlier_study import read_earlier_study
+from ledgerfed.sdk.drafting.opening import choices_of_copy
 from ledgerfed.sdk.drafting.task_questions import TASK_QUESTIONS
 from ledgerfed.sdk.drafts import offered_settings
 from ledgerfed.store.site_record import entries
@@ -236,6 +238,31 @@ def test_a_risk_draft_has_its_event_its_predictors_and_its_horizon(researcher):
     assert "365 days" in page
     [outline] = researcher.get("/v1/drafts/deaths/preview").json()["results"]
     assert [row[0] for row in outline["rows"]] == ["Age (years)", "Sex"]
+
+
+def test_a_plan_from_the_form_fits_the_sites_own_headings_and_codes(home, researcher, custodian):
+    assert researcher.post("/propose/draft", json=ABOUT | {"plan": TABLE_ONE}).is_success
+    sign(custodian, "deaths")
+    assert re.search(r"selected>registry<", researcher.get("/propose?copy=deaths").text)
+
+
+@pytest.mark.slow
+def test_a_risk_study_from_the_form_is_signed_copied_and_extended(home, researcher, custodian):
+    risk = RISK | {"time": "days", "horizon": "365", "settings": {"site_intercepts": "true"}}
+    assert researcher.post("/propose/draft", json=ABOUT | {"task": "risk", "risk": risk}).is_success
+    sign(custodian, "deaths")
+    earlier, codebook = read_earlier_study(home, "deaths"), SiteData.all(home)["registry"].codebook()
+    copied = choices_of_copy(earlier, "registry", codebook).risk
+    assert (copied.target.column, copied.predictors, copied.horizon) == ("vital", ("age", "sex"), "365")
+    assert (copied.time, copied.series, copied.settings["site_intercepts"]) == ("days", "patient", "true")
+    assert "Vital status" in researcher.get("/propose?predecessor=deaths").text
+
+    changed = risk | {"predictors": ["age", "crp"], "settings": {}}
+    filled = ABOUT | {"name": "more", "task": "risk", "predecessor": "deaths", "risk": changed}
+    settings = researcher.post("/propose/draft", json=filled).json()["settings"]
+    assert (settings["predictors"], settings["ignore"]) == (["crp"], ["sex"])
+    sign(custodian, "more")
+    assert read_earlier_study(home, "more").settings["predictors"] == ["age", "crp"]
 
 
 @pytest.fixture

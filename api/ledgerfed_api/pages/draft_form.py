@@ -169,4 +169,9 @@ class DraftForm:
     def _unoffered(self, name: str) -> str:
         if name in self.columns:
             return self.columns[name].caption
+        if self.earlier and name in (
+            self.earlier.settings.get("target"),
+            *self.earlier.settings.get("predictors", ()),
+        ):
+            return f"{name} (as in {self.earlier.name})"
         return f"{name} (not in this data set)" if self.has_codebook else name

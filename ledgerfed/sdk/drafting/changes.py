@@ -49,7 +49,7 @@ def apply_action(plan: PlanChoices, action: str, codebook: Codebook | None) -> P
             others = (analysis for index, analysis in enumerate(plan.analyses) if str(index) != subject)
             return replace(plan, analyses=tuple(others))
         case "reset":
-            return replace(plan, defined=tuple(column for column in plan.defined if column.name != subject))
+            return _take_from_codebook(plan, subject, codebook)
         case "days" | "groups":
             derive = _days_between if verb == "days" else _groups_of
             column = derive(plan.derivation, offered_columns(codebook, plan.defined))
@@ -59,6 +59,15 @@ def apply_action(plan: PlanChoices, action: str, codebook: Codebook | None) -> P
 
 def _begun(conditions: tuple[Condition, ...]) -> tuple[Condition, ...]:
     return tuple(condition for condition in conditions if condition.column or condition.expression)
+
+
+def _take_from_codebook(plan: PlanChoices, name: str, codebook: Codebook | None) -> PlanChoices:
+    """Return the choices without the plan's own definition of a column; a range in another unit goes too."""
+    defined = tuple(column for column in plan.defined if column.name != name)
+    before, after = offered_columns(codebook, plan.defined).get(name), offered_columns(codebook).get(name)
+    has_other_unit = before is not None and after is not None and before.unit not in ("", after.unit)
+    columns = {own: chosen for own, chosen in plan.columns.items() if own != name or not has_other_unit}
+    return replace(plan, defined=defined, columns=columns)
 
 
 def _source(derivation: Derivation, key: str, columns: Columns) -> Column:

@@ -12,6 +12,7 @@ from typing import Any
 
 from ledgerfed.data.modalities.durations import length_text
 from ledgerfed.data.modalities.encoder import Clock
+from ledgerfed.data.series.frequency import Rule
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of
@@ -129,6 +130,8 @@ def _risk_settings(decided: RiskDecisions) -> dict[str, Any]:
 
 def _forecast_settings(decided: Decisions) -> dict[str, Any]:
     settings = {"target": decided.target, "horizon": decided.horizon, "unit": decided.unit}
-    settings |= {"every": length_text(decided.every, Clock.DATES)}
-    settings |= {"min_series": decided.min_series} if decided.min_series > 1 else {}
+    if decided.rule is Rule.SECONDS:  # other steps, such as months, have only a mean length
+        settings["every"] = length_text(decided.every, Clock.DATES)
+    if decided.min_series > 1:
+        settings["min_series"] = decided.min_series
     return {name: value for name, value in settings.items() if value}

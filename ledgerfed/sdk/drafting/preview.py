@@ -24,6 +24,7 @@ from ledgerfed.audit.results.study import shown_tables
 from ledgerfed.audit.results.study_release import released
 from ledgerfed.audit.results.study_tables import table_of
 from ledgerfed.audit.results.value import RUNNING, Results, Table
+from ledgerfed.display.wording import compose
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import sum_configuration
 from ledgerfed.node.runtime.summing import usual_size
@@ -112,13 +113,15 @@ def _label(table: Table) -> Table:
     """Return a table that says everywhere that its rows are generated, also in a cutting of a figure."""
 
     def titled(part: Any) -> Any:
-        return part and replace(part, title=f"{GENERATED}: {part.title}")
+        return replace(part, title=compose("{}: {}", GENERATED, part.title))
 
     figures = [
-        replace(titled(figure), x_title=f"{figure.x_title} ({GENERATED.lower()})") for figure in table.figures
+        replace(titled(figure), x_title=compose("{} ({})", figure.x_title, GENERATED.lower()))
+        for figure in table.figures
     ]
-    parts, grid = [*map(titled, table.parts)], titled(table.grid)
-    labelled: Table = replace(titled(table), figures=figures, parts=parts, grid=grid, marking=_MARKING)
+    labelled: Table = replace(
+        titled(table), figures=figures, parts=[*map(titled, table.parts)], marking=_MARKING
+    )
     return labelled
 
 

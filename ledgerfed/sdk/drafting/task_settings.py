@@ -68,7 +68,9 @@ def write_settings(
             if name in settings.values():
                 raise FieldError("This column has another role already. Choose another.", *place)
             if name:
-                settings[role] = name if codebook is None else find_column(columns, name, *place).name
+                is_inherited = role == "target" and earlier is not None and name == earlier.target.column
+                is_looked_up = codebook is not None and not is_inherited
+                settings[role] = find_column(columns, name, *place).name if is_looked_up else name
 
     target = columns.get(chosen.target.column)
     if task == RISK:
@@ -119,7 +121,9 @@ def read_settings(
         is_default = is_on_dates and unit == DURATION_UNITS[""]
         chosen = replace(chosen, horizon=amount, horizon_unit="" if is_default else unit)
     if task == FORECAST:
-        return chosen
+        target = columns.get(chosen.target.column)
+        usual = ("unit", target.unit if target else "")  # it then follows a change of the target
+        return replace(chosen, settings=dict(item for item in chosen.settings.items() if item != usual))
 
     named, categories = _names(settings.get("predictors", ())), _names(settings.get("categories", ()))
     if not (named or earlier) and (not further_tables(codebook) or "ignore" in settings or categories):
