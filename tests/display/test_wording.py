@@ -4,10 +4,12 @@ import copy
 import json
 import pickle
 
+from ledgerfed.display.labels import Label
 from ledgerfed.display.remedies import in_study
 from ledgerfed.display.wording import (
     Wording,
     change_both,
+    column_name,
     compose,
     error_wording,
     is_for_it,
@@ -51,3 +53,9 @@ def test_an_error_is_plain_only_if_it_was_raised_so():
     assert (unknown, unknown.plain) == ("/srv/a.csv is missing", "the data cannot be read")
     known = error_wording(NotFoundError("see /v1/studies", plain="there is no such study"), "it failed")
     assert (known.plain, known.is_for_it, unknown.is_for_it) == ("there is no such study", False, True)
+
+
+def test_a_page_fills_in_the_label_of_a_column_that_a_text_mentions():
+    text = compose("{} is withheld", join(" and ", map(column_name, ["bili", "age"])))
+    assert text == text.plain == "bili and age is withheld"
+    assert plain_of(text, {"bili": Label(title="Serum bilirubin")}) == "Serum bilirubin and age is withheld"

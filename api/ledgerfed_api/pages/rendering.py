@@ -29,7 +29,7 @@ from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.navigation import navigation_of, site_names
 from ledgerfed_api.pages.showcase import demo_bar, showcase_of
-from ledgerfed_api.pages.site_wording import add_wording, problem_wording
+from ledgerfed_api.pages.site_wording import add_wording, problem_title, problem_wording
 from ledgerfed_api.person import Credential
 from ledgerfed_api.problems import CATALOGUE, KeyRequiredError, problem
 from ledgerfed_api.studies import held_in_words
@@ -174,7 +174,9 @@ def _problem_page(request: Request, error: LedgerFedError) -> Response:
     if not is_of_a_study and may_read(request, desk.settings.workspace):
         with suppress(LedgerFedError), desk.newest() as view:  # may be the error
             frame = Page(view).frame()
-    answer = rendered(request, frame, "problem.html", {"title": kind.title, "detail": problem_wording(error)})
+    answer = rendered(
+        request, frame, "problem.html", {"title": problem_title(error), "detail": problem_wording(error)}
+    )
     answer.status_code = kind.status
     return answer
 

@@ -52,6 +52,14 @@ class Section:
     method: Sequence[str]
     is_folded: bool
 
+    @property
+    def leads_with_figures(self) -> bool:
+        """Whether its curves are the answer, and its rows only their numbers."""
+        has_only_curves = not any(isinstance(figure, ForestPlot) for figure in self.figures)
+        return self.table.summary is not None or (
+            has_only_curves and not isinstance(self.table, AnalysisTable)
+        )
+
 
 def page_sections(
     results: Results, reader: PageReader, csv_link: Callable[[str], str] | None = None
@@ -92,7 +100,7 @@ def _section(stem: str, table: Table, reader: PageReader, *, is_alone: bool) -> 
         table=table,
         reader=reader,
         grid=table.page_grid or table.readable,
-        figures=[_name_estimates(figure, reader) for figure in table.labelled_figures],
+        figures=[_name_series(figure, reader) for figure in table.labelled_figures],
         warnings=[note for note in table.notes if not isinstance(note, Routine)],
         method=method,
         is_folded=table.name == ROUNDS_TABLE and not isinstance(table, AnalysisTable) and not is_alone,
@@ -121,8 +129,9 @@ def _label_variable(variable: Variable, label: Label) -> Variable:
     return replace(variable, label=variable.label or title, measured_in=variable.measured_in or unit)
 
 
-def _name_estimates(figure: Figure, reader: PageReader) -> Figure:
+def _name_series(figure: Figure, reader: PageReader) -> Figure:
     if not isinstance(figure, ForestPlot):
-        return figure
+        curves = [replace(curve, label=reader.name(curve.label)) for curve in figure.curves]
+        return replace(figure, title=reader.name(figure.title), curves=curves)
     estimates = [replace(estimate, label=reader.name(estimate.label)) for estimate in figure.estimates]
     return replace(figure, estimates=estimates)

@@ -19,6 +19,7 @@ from ledgerfed.display.wording import Wording, error_wording, is_for_it, plain_o
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.node.runtime.health import concerns as kinds
 from ledgerfed.node.runtime.health.concerns import TITLES, Concern
+from ledgerfed_api.problems import CATALOGUE
 
 _ASK_THEM: Final = "Ask those sites to check their nodes; the study then goes on by itself."
 _REMEDIES: Final = {
@@ -63,7 +64,7 @@ _OF_NAMES_AND_NUMBERS: Final = (
 )
 """These concerns quote no error and no setting, so everybody can read what they say."""
 _PROBLEMS: Final = {
-    "not-found": "this page is not here, or not yet",
+    "not-found": "what it would show is not at this site, or not yet",
     "invalid-value": "the page's address has a value that cannot be used",
     "invalid-cursor": "open the list again from its first page",
     "cursor-stale": "open the list again from its first page",
@@ -73,6 +74,7 @@ _PROBLEMS: Final = {
     "busy": "this page keeps trying",
     "too-many": "wait a minute, and try again",
 }
+_WITH_PLAIN_TITLES: Final = ("forbidden", "too-many", "provider")
 _ANY_PROBLEM: Final = "the node cannot make this page; if that stays so, tell your IT"
 
 
@@ -84,6 +86,12 @@ def with_plain_wording(concern: Concern) -> Concern:
     if not isinstance(remedy, Wording):
         remedy = Wording(remedy, _REMEDIES.get(concern.kind, "Tell your IT."), is_for_it=True)
     return replace(concern, what=what, remedy=remedy)
+
+
+def problem_title(error: LedgerFedError) -> Wording:
+    """Return the heading of a page that cannot be shown."""
+    title = CATALOGUE[error.code].title
+    return Wording(title, title if error.code in _WITH_PLAIN_TITLES else "This page cannot be shown")
 
 
 def problem_wording(error: LedgerFedError) -> Wording:

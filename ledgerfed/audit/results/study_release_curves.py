@@ -217,7 +217,7 @@ def _on_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -> 
         for share in (0, 0.5)
     )
     of_early = "" if early == anywhere else f"; while half of a group is at risk, by {early}"
-    yield f"that rounding can move a curve by up to about {anywhere}{of_early}"
+    yield Routine(f"that rounding can move a curve by up to about {anywhere}{of_early}")
     if analysis.is_weighted and rule.hides(1):
         yield "a weighted estimate is redacted while its group's events are"
 

@@ -30,6 +30,7 @@ from ledgerfed.audit.results.validation.groups import is_subgroup
 from ledgerfed.audit.results.validation.text import subgroup_grid
 from ledgerfed.audit.results.value import Curve, Estimate, Figure, ForestPlot, LineChart, Table
 from ledgerfed.display.numbers import readable
+from ledgerfed.display.wording import column_name, compose
 from ledgerfed.protocol.analysis_plan import Curves, Regression
 from ledgerfed.protocol.validation import Validation
 
@@ -132,7 +133,10 @@ def _survival(shown: Shown, analysis: Curves) -> LineChart:
     name, has_steps = estimate_name(analysis), shown.sites is not None
     curves = [
         curve_of(
-            group if analysis.by is None else f"{analysis.by} = {group}", rows, name, has_steps=has_steps
+            group if analysis.by is None else compose("{} = {}", column_name(analysis.by), group),
+            rows,
+            name,
+            has_steps=has_steps,
         )
         for group, rows in by_group(shown).items()
     ]

@@ -117,11 +117,7 @@ def _names(given: str | Sequence[str]) -> list[str]:
 def basis_in_words(basis: RiskBasis) -> dict[str, str]:
     """Return outcome, predictors and model by subject."""
     within = f", within {basis.horizon}; a case every {basis.every}" if basis.horizon else ""
-    units = [
-        compose("{} {} ± {}", _scaled(basis, column), column.centre, column.scale)
-        for column in basis.columns
-        if column.shape in _WITH_UNITS
-    ]
+    units = [_scale_in_words(basis, column) for column in basis.columns if column.shape in _WITH_UNITS]
     return {
         "outcome": f"{basis.outcome}{within}",
         **dict(_predictors(basis)),
@@ -141,10 +137,13 @@ def _rules_in_words(basis: RiskBasis) -> str:
     return compose("each approval may add rules, which take the places of the last of these: {}", listed)
 
 
-def _scaled(basis: RiskBasis, column: Column) -> str:
-    """Return what a column's centre and scale are of."""
+def _scale_in_words(basis: RiskBasis, column: Column) -> str:
+    """Return a column's centre and scale; a site's people are not told those of a flag, which has no unit."""
+    numbers = f" {column.centre} ± {column.scale}"
+    if column.flag:
+        return Wording(column.label + numbers)
     logarithm = "" if column.log_shift is None else "logarithm of "
-    return Wording(column.label, logarithm, column_words(basis, column))
+    return Wording(column.label + numbers, logarithm, column_words(basis, column), numbers)
 
 
 def _predictors(basis: RiskBasis) -> Iterator[tuple[str, str]]:
@@ -161,7 +160,8 @@ def _predictors(basis: RiskBasis) -> Iterator[tuple[str, str]]:
             kind = _listed(levels[name]) if isinstance(levels, Mapping) and name in levels else "a number"
             if isinstance(missing, Mapping) and name in missing:
                 kind = compose("{}, missing {}", kind, _listed(missing[name]))
-            yield f"predictor {name} of {one.name}", kind
+            subject = f"predictor {name} of {one.name}"
+            yield Wording(subject, subject if basis.encodings[1:] else f"predictor {name}"), kind
 
 
 def _listed(values: object) -> str:
