@@ -134,7 +134,8 @@ def test_without_a_site_file_the_operator_keeps_commands_and_keys(home, tmp_path
 def test_the_five_lines_and_the_settings_say_what_a_key_does(app):
     text = read(app, "researcher", "/studies/lax").text
     assert "only counts below 2 are redacted (its limit is 2, not 5)" in text
-    assert "counts are rounded to 2" in text
+    assert "counts are redacted below 2 counts are rounded to 2" in text
+    assert "predictor arm control, treated" in read(app, "researcher", "/studies/heart").text
 
 
 def test_results_have_the_labels_and_units_of_the_codebook(app):

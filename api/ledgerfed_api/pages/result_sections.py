@@ -88,7 +88,7 @@ def _templates() -> Environment:
 
 
 def _section(stem: str, table: Table, reader: PageReader, *, is_alone: bool) -> Section:
-    method = [note for note in table.notes if isinstance(note, Routine)]
+    method: list[str] = [note for note in table.notes if isinstance(note, Routine)]
     if isinstance(table, AnalysisTable):
         table = _add_labels(table, reader.labels)
         if isinstance(fit := table.shows.analysis, Regression):
