@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from urllib.parse import quote
 
 from ledgerfed.audit.results.network_checks import WATCHED_ROUNDS
+from ledgerfed.display.wording import Wording
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.studies.waiting import Wait
@@ -58,7 +59,7 @@ def study_item(study: ListedStudy) -> StudyItem:
         waits=summary.waits,
         wait=None if summary.wait is None else _wait(summary.wait),
         concerns=[Check(name=c.kind, ok=not c.stops, detail=c.what, remedy=c.remedy) for c in study.concerns],
-        warnings=_warnings(study),
+        warnings=study_warnings(study),
         proposer=summary.proposer,
         proposed_at=None if summary.proposed_at is None else _time(summary.proposed_at),
         deadline=None if summary.deadline is None else _time(summary.deadline),
@@ -72,7 +73,8 @@ def study_item(study: ListedStudy) -> StudyItem:
     )
 
 
-def _warnings(study: ListedStudy) -> list[str]:
+def study_warnings(study: ListedStudy) -> list[str]:
+    """Return the warnings of a network's members whose updates do harm."""
     if study.config is None or study.config.network is None:
         return []
     from ledgerfed.tasks.network.harm_notes import warnings_in  # only a network's server loads the task
@@ -80,7 +82,8 @@ def _warnings(study: ListedStudy) -> list[str]:
     try:
         return [warning.text for warning in warnings_in(study.summary.folder, newest=WATCHED_ROUNDS)]
     except LedgerFedError:  # its text may have a path of this machine
-        return ["its rounds cannot be read here; `ledgerfed status` on the member's machine gives the reason"]
+        unread = "its rounds cannot be read here"
+        return [Wording(f"{unread}; `ledgerfed status` on the member's machine gives the reason", unread)]
 
 
 def _wait(wait: Wait) -> StudyWait:

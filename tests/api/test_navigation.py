@@ -13,9 +13,9 @@ import ledgerfed as lf
 from ledgerfed.sdk.drafts import Drafts, Return
 
 BELOW_TABS = {
-    "Progress": [""],
+    "Progress": ["", "/overview"],
     "Results": ["/results", "/forecasts"],
-    "Audit": ["/trail", "/overview", "/rounds", "/rounds/1", "/history", "/peers", "/search", "/members/0"],
+    "Audit": ["/trail", "/rounds", "/rounds/1", "/history", "/peers", "/search", "/members/0"],
 }
 
 
@@ -58,9 +58,9 @@ def current(page, row):
 @pytest.mark.parametrize(
     ("role", "row"),
     [
-        ("reader", ["Studies", "Consortium"]),
-        ("researcher", ["Studies", "Data sets", "Consortium"]),
-        ("custodian", ["Studies", "Data sets", "Outputs", "Record", "Consortium"]),
+        ("reader", ["Studies", "Members"]),
+        ("researcher", ["Studies", "Data sets", "Members"]),
+        ("custodian", ["Studies", "Data sets", "Outputs", "Record", "Members"]),
     ],
 )
 def test_each_header_names_the_site_and_the_person_and_has_the_roles_links(app, role, row):

@@ -77,6 +77,13 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     assert "North was rejected" not in text
 
 
+def test_of_many_updates_the_overview_shows_the_rejected_and_counts_the_others(show, monkeypatch):
+    monkeypatch.setattr("ledgerfed_api.pages.contexts.FEW_UPDATES", 1)
+    text = str(show("/"))
+    assert re.findall(r"0x\w+ (admitted|rejected)", text) == ["rejected"]
+    assert re.search(r"The round's page has \d more", text)
+
+
 def test_the_overview_names_whose_part_of_the_round_has_come_to_the_node_here(served, show):
     note = served.workspace / "peers.json"
     phase = int(Phase.SEALED)

@@ -18,7 +18,7 @@ from ledgerfed.membership.motions import Removal
 from ledgerfed.membership.studies.policy import policy_path
 from ledgerfed.membership.studies.waiting import DAY
 from ledgerfed.membership.terms import MemberTerms
-from ledgerfed.node.runtime.studies import going_on
+from ledgerfed.node.runtime.studies import going_on, mail
 from ledgerfed.node.runtime.studies.answering import answer_study
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.store.site_record import entries
@@ -107,7 +107,11 @@ def test_three_go_on_without_a_silent_site_after_one_press_of_each(world, office
     }
     assert "Waiting for an answer from west." in offices.text("north")
     assert "Nothing waits for you" in offices.text("east", path="/")
+    assert re.search("With so few, .* can read all of this site's figures", offices.text("south"))
     offices.press("south", "Go on with 3")
+    assert ("The study line waits for your consent to fewer sites", "/studies/line") in mail._news(
+        world.sites.home("east"), {}, world.now
+    )
     assert offices.buttons("south") == {}
     assert "Yet to press “Go on with 3”: north and east." in offices.text("south", "reader")
     assert "line waits for a decision of this site. Next: Go on with 3." in offices.text("east", path="/")
@@ -130,7 +134,7 @@ def test_a_press_from_before_the_last_answer_signs_nothing(world, offices):
 def test_a_site_is_not_offered_fewer_members_than_its_policy_asks_for(world, offices):
     approve(world, "south", "east")
     path, body = offices.buttons("north")["Go on with 3"]
-    policy_path(world.sites.home("north")).write_text("least_members = 4\n")
+    policy_path(world.sites.home("north")).write_text("min_partners = 3\n")
     assert offices.buttons("north") == {}
     assert "policy asks for 4 members or more" in offices.text("north")
     assert offices.client("north").post(path, json=body).status_code == 409
@@ -179,6 +183,7 @@ def test_one_press_consents_and_votes_out_a_site_that_holds_up_the_first_sum(wor
     for site in ("south", "east"):
         offices.press(site, "Go on with 3")
     assert (world.summary("north").members, world.summary("north").wait) == (THREE, None)
+    assert "west removed" in offices.text("north")
 
 
 def test_a_study_that_has_lost_a_site_for_good_is_closed_and_gets_a_successor(world, offices, monkeypatch):

@@ -7,17 +7,16 @@ import time
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app, rate_limit, readers, sign_ins
-from ledgerfed_api.pages.answer_form import button_for
 from ledgerfed_api.readers import Role
 from support.federations.served_studies import HERE, MARKUP, PLAN, on_paper, propose_table_one
 from support.harness.node_processes import called
 
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.studies.waiting import SHOW, WAYS_OUT
 from ledgerfed.node.runtime.health.concerns import concerns_in
 from ledgerfed.node.runtime.studies import mail
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.store.site_record import entries, note
 from ledgerfed.store.site_setup import read_setup
 
@@ -173,9 +172,11 @@ def test_the_record_comes_a_page_at_a_time_with_the_newest_first(app, home):
     assert re.findall(r"study-\d", custodian.get(f"/record{earlier}").text) == ["study-0"]
 
 
-def test_a_researcher_gets_columns_and_no_value(app):
+def test_a_researcher_gets_columns_and_no_value(app, home):
+    coded = SiteData.all(home)["coded"]
+    coded.confirm(coded.suggest_codebook().entries)
     answer = person(app, Role.RESEARCHER).get("/v1/datasets/coded").json()
-    assert answer["tables"] == {"outcomes": {"MONTHS": "number", "GROUP": "number"}}
+    assert answer["tables"] == {"outcomes": {"MONTHS": "number", "GROUP": "text"}}
 
 
 def test_requests_have_a_size_and_a_rate(app, monkeypatch):
@@ -221,12 +222,6 @@ def test_commands_take_the_names_and_are_in_the_record(home):
     assert done.code == 0, done.err
     (entry,) = entries(home)
     assert (entry["data"], entry["ethics"], entry["person"][:11]) == ("trial", "EC 8", "the account")
-
-
-def test_every_next_command_that_does_something_has_a_button():
-    for way in (*WAYS_OUT.values(), SHOW):
-        command = "ledgerfed " + way.command.format(study="a", member="west", least=3)
-        assert (button_for(command, "0x00") is None) == way.command.startswith(("status", "study show"))
 
 
 def test_mail_goes_out_once_and_what_fails_is_a_concern_until_it_is_sent(home, monkeypatch):

@@ -20,6 +20,7 @@ from urllib.parse import urlsplit
 
 import httpx
 import pytest
+from support.harness.chromium import visiting
 from support.harness.command_line import PROGRAM
 from support.harness.node_processes import Running
 from support.harness.ports import reserved_port
@@ -247,3 +248,17 @@ def test_the_overview_of_the_demonstration_draws_the_forecasts_that_it_printed(
         assert chart["title"].startswith(station)
         assert federated[-len(printed) :] == pytest.approx(printed, rel=1e-5)
     assert f"<h1>{TITLES['transit']}</h1>" in page
+
+
+@pytest.mark.slow
+def test_the_first_screen_of_the_demonstration_has_the_contract_the_updates_and_the_report(
+    demonstration: Demonstration, client: httpx.Client, tmp_path: Path
+) -> None:
+    with visiting(tmp_path) as browser:
+        browser.as_wide_as(1280, 800)
+        browser.get(str(client.base_url.copy_with(path="/")))
+        parts = [browser.find(selector) for selector in ("#contract", "#last table", "#report")]
+        assert max(part.rect["y"] + part.rect["height"] for part in parts) <= 800
+        assert demonstration[1]["contract"].lower() in parts[0].text
+        assert (parts[1].text.count("admitted"), parts[1].text.count("rejected")) == (6, 2)
+        assert parts[2].get_attribute("href").endswith("/report.pdf")

@@ -17,6 +17,7 @@ from ledgerfed.membership.consent import open_offers
 from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.studies.waiting import Action, Awaits, Wait
 from ledgerfed.node.runtime.storage.directory import require_founded
+from ledgerfed.node.runtime.studies.disclosing import disclosure_of
 from ledgerfed.node.runtime.studies.exposure import Exposure, Exposures
 from ledgerfed.node.runtime.studies.going_on import SmallerStudy, smaller_study
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
@@ -28,9 +29,6 @@ from ledgerfed_api.pages.progress import join_names
 from ledgerfed_api.pages.review import may_approve_anew
 
 _UNKNOWN: Final = "A file of this site cannot be read, so it is not known how the study can go on."
-_FEWER: Final = (
-    "With fewer sites, the totals say more about each, and fewer of them need to collude."
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,7 +72,7 @@ def ways_on(study: StudySummary, record: StudyRecord | None) -> WaysOn:
         if record is not None and study.wait is not None:
             _add_action(ways, study, study.wait, record)
             if (smaller := smaller_study(study, record)) is not None:
-                _add_smaller(ways, study.wait, smaller)
+                _add_smaller(ways, study.wait, record, smaller)
             elif not study.last_round:
                 _add_exposures(ways, study, record)
     except LedgerFedError as error:
@@ -152,7 +150,7 @@ def _add_closing(ways: WaysOn, study: StudySummary, wait: Wait, record: StudyRec
         )
 
 
-def _add_smaller(ways: WaysOn, wait: Wait, smaller: SmallerStudy) -> None:
+def _add_smaller(ways: WaysOn, wait: Wait, record: StudyRecord, smaller: SmallerStudy) -> None:
     label, without = f"Go on with {len(smaller.members)}", join_names(smaller.without)
     if smaller.is_begun:
         agreed = join_names(member for member in smaller.members if member not in smaller.awaited)
@@ -170,13 +168,16 @@ def _add_smaller(ways: WaysOn, wait: Wait, smaller: SmallerStudy) -> None:
     if not smaller.is_offered:
         return
     explanation = f"The study runs with {join_names(smaller.members)}, and {without} cannot join it later."
+    size = disclosure_of(record, least=len(smaller.members)).sizes[-1]
+    if size.colluders is not None:
+        explanation += f" With so few, {size.colluding} can read all of this site's figures."
     exposed = sorted({exposure.site for exposure in smaller.exposures})
     is_only_way = wait.awaits in (Awaits.FEWER, Awaits.FIRST_SUM)
     button = Button(
         label=label,
         route="continuation",
         body={"without": smaller.without, "expose": exposed},
-        explanation=f"{explanation} {_FEWER}" if smaller.needs_consent else explanation,
+        explanation=explanation,
         consents=[f"I accept that {_difference(exposure)}." for exposure in smaller.exposures],
         is_due=is_only_way or smaller.is_begun,
     )
@@ -205,9 +206,7 @@ def _add_exposures(ways: WaysOn, study: StudySummary, record: StudyRecord) -> No
 
 def _add_terms(ways: WaysOn, study: StudySummary) -> None:
     for offer in open_offers(study.folder):
-        ways.notes.append(
-            "New terms disclose more than this site has accepted; its custodian decides."
-        )
+        ways.notes.append("New terms disclose more than this site has accepted; its custodian decides.")
         button = Button(
             label="Accept the new terms",
             route="terms",

@@ -128,7 +128,7 @@ def _site_links(request: Request, page: PageValues, site: SiteNames, *, is_of_st
         labels |= {"/outputs": "Outputs", "/record": "Record"}
     is_served_alone = is_study(request.app.state.desk.settings.workspace) and TOP not in request.scope
     if site.is_bare and not is_served_alone:
-        labels["/peers"] = "Consortium"
+        labels["/peers"] = "Members"
     section = _section(page["path"])
     if is_of_study:
         section = "/"
@@ -146,8 +146,7 @@ def _tab_of(page: PageValues) -> Tab | None:
     section = _section(page["path"])
     if section in _OF_RESULTS:
         return Tab.RESULTS
-    is_overview = section in ("/", "/overview")
-    return Tab.PROGRESS if is_overview and not page["study_page"] else Tab.AUDIT
+    return Tab.PROGRESS if section in ("/", "/overview") else Tab.AUDIT
 
 
 def _tabs(page: PageValues, current: Tab) -> list[Link]:
@@ -174,7 +173,6 @@ def _pages_of(page: PageValues, tab: Tab) -> list[Link]:
     else:
         pages = [
             ("/trail", "Trail", True),
-            ("/overview", "Overview", page["study_page"]),
             ("/rounds", "Rounds", True),
             ("/history", "History", True),
             ("/sums", "Sums", page["hidden"]),

@@ -46,7 +46,7 @@ from ledgerfed_api.pages.navigation import Tab
 from ledgerfed_api.pages.progress import progress_of
 from ledgerfed_api.pages.rendering import banner_concerns, rendered
 from ledgerfed_api.pages.validation import validation_context
-from ledgerfed_api.present_studies import study_disclosure, study_events, study_item
+from ledgerfed_api.present_studies import study_events, study_item, study_warnings
 from ledgerfed_api.problems import KeyRequiredError
 from ledgerfed_api.study_directory import BROKEN, STUDIES_ARE_PRIVATE, ListedStudy, StudyDirectory
 from ledgerfed_api.study_schemas import StudyEvent
@@ -102,7 +102,7 @@ def study_page(request: Request, desk: Desk, name: str, tab: Tab = Tab.PROGRESS)
         "tab": tab if study.base is None else Tab.PROGRESS,
         "card": card,
         "signed": study_events(record, studies.names_by_address()),
-        "disclosure": study_disclosure(record),
+        "disclosure": disclosure_of(record).sections() if record else (),
         "brief": brief_of(record, at_home=person.is_member) if record and is_proposal else {},
         "settings": for_people(proposed_in_words(record, loads=may_load(record, None)))
         if record and (person.sees_own or person.may_draft)
@@ -263,6 +263,7 @@ def _card(request: Request, study: ListedStudy, outputs: Sequence[str] = ()) -> 
         "ways": ways,
         "is_due": bool(item.waits) if ways is None else is_asked or ways.is_due,
         "concerns": concerns,
+        "warnings": study_warnings(study) if item.warnings else [],  # the schema drops their plain form
         "command": item.waits and _command(item.waits, request, home),
         "replies": [
             _command(f"ledgerfed study {reply.format(summary.name)}", request, home) for reply in replies

@@ -2,7 +2,8 @@
 
 Rules:
 - a mail goes out once for each event: a draft or a proposal waits for an answer, its deadline is near, a
-  study is held up, or it is finished. A returned draft waits for no custodian until it is sent again;
+  study is held up, others want to go on with fewer, or it is finished. A returned draft waits for no
+  custodian until it is sent again;
 - it has the study's name and a link, and no figure. Whatever has happened before the first look is old news,
   unless it still waits for the site;
 - mail that fails is tried again for those whom it has not reached, and is a concern until the server takes
@@ -26,7 +27,7 @@ from urllib.parse import quote
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.node.runtime.studies.condition import StudyState
-from ledgerfed.node.runtime.studies.overview import DAMAGED, Part, study_overview
+from ledgerfed.node.runtime.studies.overview import DAMAGED, Part, StudySummary, study_overview
 from ledgerfed.node.runtime.studies.smtp import probe, recipients_of, send_mail
 from ledgerfed.store.mail_state import read_state, write_state
 from ledgerfed.store.site_setup import SiteSetup, read_setup
@@ -140,6 +141,13 @@ def _subject_of_draft(path: Path) -> str | None:
     return f"The draft {path.stem} waits for a custodian"
 
 
+def _is_asked_for_fewer(study: StudySummary) -> bool:
+    """Return whether another site has agreed to go on with fewer members, and this one has not."""
+    if study.own is None or study.wait is None or (remainder := study.wait.remainder) is None:
+        return False
+    return study.own.member in remainder.unconsenting and remainder.unconsenting != remainder.members
+
+
 def _news(home: Path, waiting: dict[str, float], now: float) -> Iterator[tuple[str, str]]:
     """Yield the subject of each mail that is due, with the path of its page."""
     for draft in (home / DRAFTS).glob("*.json"):
@@ -151,6 +159,8 @@ def _news(home: Path, waiting: dict[str, float], now: float) -> Iterator[tuple[s
         if study.part is Part.ASKED and study.waits:
             is_near = study.deadline is not None and study.deadline - now < NEAR_SECONDS
             news += ["waits for your answer", *["needs your answer soon"] * is_near]
+        if _is_asked_for_fewer(study):
+            news.append("waits for your consent to fewer sites")
         since = waiting.pop(study.name, now)
         if is_member and study.wait is not None:
             waiting[study.name] = since
