@@ -8,10 +8,28 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from ledgerfed.display.wording import Wording, column_name, compose, join
 from ledgerfed.protocol.analysis_plan import COX, MILLION, AnalysisPlan, Curves, Regression
+from ledgerfed.protocol.certified_model import (
+    FOLLOW_UP,
+    IN_TRAINING,
+    MODEL_RISK,
+    PREDICTORS,
+    RISK_KIND,
+    SINCE_ENTRY,
+)
 from ledgerfed.protocol.fit_methods import ATT, CLUSTER, COMMON, FIXED, HC0, HC1, RANDOM
 from ledgerfed.protocol.validation import Validation
 
+OF_A_MODEL: Final = {
+    MODEL_RISK: "the model's risk",
+    IN_TRAINING: "whether in the training",
+    FOLLOW_UP: "time followed",
+    SINCE_ENTRY: "horizons since entry",
+    RISK_KIND: "kind of risk",
+    PREDICTORS: "predictors read",
+}
+"""What pages call the columns that a site computes to validate a certified model."""
 _CHOSEN: Final = {
     FIXED: "an intercept for each member",
     RANDOM: "a random intercept for each member",
@@ -19,6 +37,11 @@ _CHOSEN: Final = {
     HC1: "robust errors by row (HC1)",
     CLUSTER: "robust errors by site",
 }
+
+
+def name_column(column: str) -> Wording:
+    """Return a column's name; a page has its label, or the words for one that is computed for a model."""
+    return Wording(column, OF_A_MODEL[column]) if column in OF_A_MODEL else column_name(column)
 
 
 def methods_in_words(fit: Regression) -> Iterator[str]:
@@ -112,15 +135,16 @@ def further_sums_in_words(plan: AnalysisPlan) -> Iterator[str]:
 
 def validation_in_words(validation: Validation) -> str:
     """Return what a validation is of, such as "risk for dead, against score, by sex"."""
-    words = f"{validation.risk} for {validation.outcome}"
+    words = compose("{} for {}", name_column(validation.risk), name_column(validation.outcome))
     if validation.horizon is not None:
         whole, millionths = divmod(validation.horizon, MILLION)
         horizon = f"{whole}.{millionths:06}".rstrip("0").removesuffix(".")
-        words += f" until {validation.time} = {horizon}"
+        words = compose("{} until {} = {}", words, name_column(validation.time or ""), horizon)
     columns = {
         "with the competing event": validation.competing,
         "predicted at": validation.since_entry,
         "against": validation.against,
         "by": validation.by,
     }
-    return ", ".join([words, *(f"{role} {column}" for role, column in columns.items() if column)])
+    roles = (compose("{} {}", role, name_column(column)) for role, column in columns.items() if column)
+    return join(", ", [words, *roles])

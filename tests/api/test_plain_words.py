@@ -18,7 +18,7 @@ from ledgerfed.transport.web_server import listen, web_server
 
 OF_A_TERMINAL = {
     "a path": r"(?<![\w.])/[\w.-]+/[\w.-]+|\w\.(?:csv|json|toml|sqlite)\b",
-    "a command": r"`|\bledgerfed (?!is no )[a-z]+ ",
+    "a command": r"`|\bledgerfed (?!is no |sees no |cannot )[a-z]+ ",
     "a flag": r"(?<![\w-])--[a-z]",
     "TOML": r"TOML|\[\[|\w = [\"\[{]|\w=[\w\"]",
     "a key": r"\b[a-z]+_[a-z_]+\b",
@@ -187,6 +187,12 @@ def test_table_one_comes_before_the_method_and_nothing_about_rounding_is_lost(ap
     assert places == sorted(places)
 
 
+def test_a_validation_begins_with_its_findings_and_names_computed_columns_in_words(app):
+    text = read(app, "reader", "/studies/check/results").text
+    assert text.index("The AUROC is") < text.index("kind of risk = not in training")
+    assert "Validation of the model's risk for died" in text
+
+
 @contextmanager
 def online_site(root):
     """Yield the address and the application of such a site on the loopback."""
@@ -218,7 +224,9 @@ def test_every_page_fits_a_desk_and_a_phone_and_has_no_obstacle(tmp_path, role):
         # The studies' other pages are made by the same templates.
         pages = crawl(client, "/", *WITHOUT_LINKS)
         addresses = [
-            address for address in pages if not re.match(r"/studies/(halfway|lost)/(?!results)", address)
+            address
+            for address in pages
+            if not re.match(r"/studies/(halfway|lost|check|images)/(?!results|model)", address)
         ]
         for address in addresses:
             browser.get(url + address)

@@ -57,8 +57,10 @@ def test_until_then_all_say_that_the_model_is_not_validated_and_a_custodian_has_
     researcher, custodian = (client_of(site.app, "--role", role) for role in ("researcher", "custodian"))
     for text in (*site.texts(researcher), site.printed()):
         assert "is not validated." in text
-        assert "ledgerfed study validate risk" in text
         assert "Propose and sign" not in text
+    *pages, document = site.texts(researcher)
+    assert all("A custodian can propose its validation" in page for page in pages)
+    assert all("ledgerfed study validate risk" in text for text in (document, site.printed()))
     assert "Propose and sign" in custodian.get("/studies/risk").text
     for route in ("/v1/studies/risk/validation", "/v1/studies/risk/validation/check"):
         assert researcher.post(route, json={"name": "check"}).status_code == 403

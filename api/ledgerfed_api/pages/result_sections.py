@@ -31,6 +31,7 @@ from ledgerfed.audit.study import SIZES
 from ledgerfed.display.labels import Label, Labels
 from ledgerfed.display.wording import is_for_it
 from ledgerfed.protocol.analysis_plan import LONGEST_LABEL, Regression, Variable
+from ledgerfed.protocol.plan_words import OF_A_MODEL
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,7 +41,7 @@ class Section:
     Attributes:
         reader: whose labels include those of the table's terms.
         warnings: the notes that may change a decision; `method` has the others.
-        is_folded: whether it tells only how the study went, beside other tables.
+        is_folded: whether it is background, and the study has other tables.
     """
 
     stem: str
@@ -65,12 +66,16 @@ def page_sections(
     results: Results, reader: PageReader, csv_link: Callable[[str], str] | None = None
 ) -> Markup:
     """Return the sections, in which all text is escaped; `csv_link` gives the address of a table's stem."""
-    tables = results.by_stem()
-    sections = [_section(stem, table, reader, is_alone=len(tables) == 1) for stem, table in tables.items()]
+    sections = [
+        _section(stem, table, _reader_of_table(table, results, reader))
+        for stem, table in results.by_stem().items()
+    ]
+    if all(section.is_folded for section in sections):
+        sections = [replace(section, is_folded=False) for section in sections]
     page = _templates().get_template("result_sections.html")
     return Markup(
         page.render(
-            sections=sections,
+            sections=sorted(sections, key=lambda section: section.is_folded),
             members=results.details.get("members", ()),
             csv_link=csv_link,
             sizes=SIZES,
@@ -87,7 +92,14 @@ def _templates() -> Environment:
     return environment
 
 
-def _section(stem: str, table: Table, reader: PageReader, *, is_alone: bool) -> Section:
+def _reader_of_table(table: Table, results: Results, reader: PageReader) -> PageReader:
+    """Return the reader without units for a risk model's validation, which is a study with its own."""
+    if "validation" not in results.details or not isinstance(table, AnalysisTable):
+        return reader
+    return replace(reader, labels={name: replace(label, unit="") for name, label in reader.labels.items()})
+
+
+def _section(stem: str, table: Table, reader: PageReader) -> Section:
     method: list[str] = [note for note in table.notes if isinstance(note, Routine)]
     if isinstance(table, AnalysisTable):
         table = _add_labels(table, reader.labels)
@@ -103,8 +115,16 @@ def _section(stem: str, table: Table, reader: PageReader, *, is_alone: bool) -> 
         figures=[_name_series(figure, reader) for figure in table.labelled_figures],
         warnings=[note for note in table.notes if not isinstance(note, Routine)],
         method=method,
-        is_folded=table.name == ROUNDS_TABLE and not isinstance(table, AnalysisTable) and not is_alone,
+        is_folded=_is_background(table),
     )
+
+
+def _is_background(table: Table) -> bool:
+    """Return whether a table lists the rounds, or what a validation could read; its notes tell of that."""
+    if not isinstance(table, AnalysisTable):
+        return table.name == ROUNDS_TABLE
+    plan, analysis = table.shows.plan, table.shows.analysis
+    return plan is not None and analysis is not None and analysis in map(plan.inputs_of, plan.validations)
 
 
 def _add_labels(table: AnalysisTable, labels: Labels) -> AnalysisTable:
@@ -112,6 +132,8 @@ def _add_labels(table: AnalysisTable, labels: Labels) -> AnalysisTable:
     plan = table.shows.plan
     if plan is None:
         return table
+    if plan.risk_model is not None:
+        labels = {**labels, **{name: Label(title=words) for name, words in OF_A_MODEL.items()}}
     variables = tuple(
         _label_variable(variable, labels.get(variable.name, Label())) for variable in plan.variables
     )

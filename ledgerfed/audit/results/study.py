@@ -334,7 +334,7 @@ def _heading(analysis: Analysis, plan: AnalysisPlan) -> tuple[str, tuple[str, ..
             title = compose("Cumulative incidence of {} over {}{}", event, time, by)
         return join(", ", [title, *curves_in_words(analysis)]), study_curves.header_of(analysis)
     if isinstance(analysis, Validation):
-        return f"Validation of {validation_in_words(analysis)}", validation_groups.HEADER
+        return compose("Validation of {}", validation_in_words(analysis)), validation_groups.HEADER
     return study_fits.title(analysis), study_fits.HEADER
 
 

@@ -8,9 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from ledgerfed.display.wording import compose
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.certified_model import MODEL_RISK, PredictorsRead, RiskKind, is_validated_at_entry
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.plan_words import name_column
 from ledgerfed.protocol.risk_basis import RiskBasis
 
 _INPUTS: Final = {
@@ -32,7 +34,8 @@ def model_notes(plan: AnalysisPlan) -> list[str]:
     """Return the notes on a plan's model, if it has one."""
     if (model := plan.risk_model) is None:
         return []
-    notes = [f"{MODEL_RISK} is that of {model.label}; no site has recalibrated it", *on_cases(model.basis)]
+    origin = compose("{} is that of {}; no site has recalibrated it", name_column(MODEL_RISK), model.label)
+    notes = [origin, *on_cases(model.basis)]
     if model.basis.site_intercepts:
         notes.append("the training gave each site an intercept of its own, which these risks lack")
     return [*notes, *on_epsilon(FederationConfig.from_bytes(model.configuration.encode()))]

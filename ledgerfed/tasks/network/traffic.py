@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from math import ceil, log2
 from typing import Final
 
+from ledgerfed.display.wording import Wording, compose
 from ledgerfed.node.rounds.stray_shards import kept_models
 from ledgerfed.node.rounds.update_wait import TRANSFER_EIGHTHS
 from ledgerfed.protocol.configuration import FederationConfig
@@ -84,21 +85,33 @@ def window_seconds(size: int) -> int:
 def traffic_in_words(config: FederationConfig, members: int) -> tuple[str, ...]:
     """Return each round's bytes at the busiest site, each site's disk, and remedies where they are large."""
     traffic, training = estimate_traffic(config, members), config.training or Training()
-    until = f"after round {training.rounds or _EXAMPLE_ROUNDS:,}"
+    until: str = f"after round {training.rounds or _EXAMPLE_ROUNDS:,}"
     if not training.rounds:
-        until += ", and more with each round, since `--rounds` sets no limit"
+        until = compose(
+            "{}, and more with each round, since {} sets no limit", until, Wording("`--rounds`", "the study")
+        )
     lines = [
         f"with {members} members, the busiest site sends about {_size(traffic.behind_one_port)} a round if "
         f"only one listens, and {_size(traffic.all_listening)} if all do; "
         f"the first model takes up to {_size(traffic.first_model)} more",
-        f"each site needs about {_size(traffic.disk)} of disk {until}; "
-        f"the final bundle adds {_size(traffic.bundle)}",
+        compose(
+            "each site needs about {} of disk {}; the final bundle adds {}",
+            _size(traffic.disk),
+            until,
+            _size(traffic.bundle),
+        ),
     ]
     if traffic.behind_one_port >= LARGE_ROUND or traffic.disk >= LARGE_DISK:
         seconds = ceil(traffic.behind_one_port / (USUAL_MBIT * _BYTES_PER_MBIT))
         lines.append(
-            f"behind one port of {USUAL_MBIT} Mbit/s, a round's transfers take {seconds:,} s; members that "
-            "run their nodes with `--listen` share the load, and a small `--top-k` shrinks transfers and disk"
+            compose(
+                "behind one port of {} Mbit/s, a round's transfers take {:,} s; members that {} share the "
+                "load, and {} shrinks transfers and disk",
+                USUAL_MBIT,
+                seconds,
+                Wording("run their nodes with `--listen`", "open a port of their own"),
+                Wording("a small `--top-k`", "sending only the largest changes"),
+            )
         )
     return tuple(lines)
 

@@ -63,5 +63,6 @@ def _with_model(use: DataUse, plan: AnalysisPlan, model: CertifiedModel) -> Data
         "same holds for the training's",
         *on_epsilon(training),
     )
-    results = (f"at this site, each case's {MODEL_RISK} by {model.label}", *use.results)
+    scoring = compose("at this site, each case's {} by {}", Wording(MODEL_RISK, "risk"), model.label)
+    results = (scoring, *use.results)
     return replace(use, reads=tuple(reads), results=results, warnings=warnings)

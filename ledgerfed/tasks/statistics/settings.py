@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Any, ClassVar, Final, Self
 
+from ledgerfed.display.wording import compose, join
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import SumSettings
 from ledgerfed.protocol.analysis_plan import (
@@ -23,6 +24,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.plan_words import (
     curves_in_words,
     methods_in_words,
+    name_column,
     tests_in_words,
     validation_in_words,
 )
@@ -70,28 +72,33 @@ class StatisticsSettings(SumSettings):
 
 def analysis_in_words(analysis: Analysis) -> str:
     """Return an analysis with its name, in one line."""
+    return compose("{}: {}", analysis.name, _method_in_words(analysis))
+
+
+def _method_in_words(analysis: Analysis) -> str:
+    what: str
     if isinstance(analysis, Describe):
-        what = f"Table 1 of {', '.join(analysis.columns)}{_grouped(analysis.by)}"
-        what += "".join(f", {name} counted by level" for name in analysis.categorical)
+        counted = "".join(f", {name} counted by level" for name in analysis.categorical)
+        columns = join(", ", map(name_column, analysis.columns))
+        what = compose("Table 1 of {}{}{}", columns, _grouped(analysis.by), counted)
     elif isinstance(analysis, Curves):
         kind = "Kaplan-Meier curves" if analysis.competing is None else "cumulative incidence"
         what = f"{kind} of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
         what = ", ".join([what, *curves_in_words(analysis)])
     elif isinstance(analysis, Validation):
-        what = f"validation of {validation_in_words(analysis)}"
+        what = compose("validation of {}", validation_in_words(analysis))
         if analysis.trained is not None:
-            what += f", training patients marked by {analysis.trained}"
-        what += f", net benefit at {', '.join(map(_number, analysis.thresholds))}"
+            what = compose("{}, training patients marked by {}", what, name_column(analysis.trained))
+        what = compose("{}, net benefit at {}", what, ", ".join(map(_number, analysis.thresholds)))
     else:
         kind = "Fine-Gray" if analysis.methods.competing else "Cox" if analysis.event else analysis.family
         what = f"{kind} regression {analysis.formula}" + f" with the event {analysis.event}" * bool(
             analysis.event
         )
         what = ", ".join([what, *methods_in_words(analysis), *tests_in_words(analysis)])
-    return (
-        f"{analysis.name}: {what}"
-        + f"; only rows with {' and '.join(map(_bracketed, analysis.subset))}" * bool(analysis.subset)
-    )
+    if not analysis.subset:
+        return what
+    return compose("{}; only rows with {}", what, " and ".join(map(_bracketed, analysis.subset)))
 
 
 def _bracketed(condition: str) -> str:
@@ -125,14 +132,16 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
 
 def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
     """Return a plan's analyses, columns and controls by subject."""
-    words = {f"analysis {a.name}": analysis_in_words(a).removeprefix(f"{a.name}: ") for a in plan.analyses}
+    words = {f"analysis {analysis.name}": _method_in_words(analysis) for analysis in plan.analyses}
     words |= {
         f"times of {one.name}": ", ".join(map(_number, one.times or one.edges[1:])) for one in plan.curves
     }
     if plan.risk_model is not None:
         words["model"] = plan.risk_model.label
     for one in plan.variables:
-        words[f"column {one.name}"] = "; ".join([*_values(one), *["skewed"] * one.skewed])
+        words[compose("column {}", name_column(one.name))] = "; ".join(
+            [*_values(one), *["skewed"] * one.skewed]
+        )
     controls = {"min_cell": plan.min_cell, "round_to": plan.round_to, "rows_per_column": plan.rows_per_column}
     controls |= {
         key: getattr(plan, key)

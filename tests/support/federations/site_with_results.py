@@ -13,6 +13,8 @@ from ledgerfed.transport.peers_note import FILE as NOTE
 from support.federations.served_studies import HERE, PLAN, forecasting, on_paper, propose
 from support.federations.site_with_people import ORIGIN, add_study, keep_statistics
 from support.histories import risk_walk
+from support.histories.network_walk import trained_walk
+from support.histories.validation_walk import model_of, risk_study, validation_of
 from support.statistics.shown_studies import finished_walk, trial, walk_of
 
 ENTRIES = (
@@ -56,8 +58,9 @@ _STANDING = LedgerSummary(
 def site_with_results(root, url=ORIGIN):
     """Return the site's directory.
 
-    `trial` and `sepsis` have finished, and `halfway` and `visits` run. `lost` has lost its data. The
-    proposals `lax`, `heart` and `later` wait for this site, whose codebook has the ENTRIES.
+    `trial`, `sepsis` and the validation `check` have finished; `halfway`, `visits` and the network `images`
+    run. `lost` has lost its data. The proposals `lax`, `heart` and `later` wait for this site, whose codebook
+    has the ENTRIES.
     """
     sites = on_paper(root)
     home = sites.home(HERE)
@@ -65,6 +68,8 @@ def site_with_results(root, url=ORIGIN):
         "trial": lambda folder: keep_statistics(finished_walk(), folder),
         "halfway": _fill_halfway,
         "sepsis": _fill_risks,
+        "check": lambda folder: keep_statistics(validation_of(model_of(risk_study())), folder),
+        "images": _fill_network,
         "visits": forecasting,
         "lost": lambda folder: forecasting(folder, rounds=1),
     }
@@ -76,7 +81,7 @@ def site_with_results(root, url=ORIGIN):
     for name in ("trial", "sepsis"):
         site_record.note(home, "approve", name, data="registry", rows="0" * 64)
     for output in site_outputs(home):  # incomplete rows make neighbours of the analyses
-        if output.study == "trial":
+        if output.study in ("trial", "check"):
             decide_output(home, output.study, output.result.name, output.digest, releases=True)
     for table in (home / "studies" / "lost").rglob("*.csv"):
         table.unlink()
@@ -93,6 +98,8 @@ def note_running(home):
         studies / "trial": {"is_finished": True},
         studies / "sepsis": {"is_finished": True},
         studies / "halfway": {"away": [1, 2, 3]},
+        studies / "check": {"is_finished": True},
+        studies / "images": {},
         studies / "visits": {},
         studies / "lost": {"failure": missing, "unread": missing},
     }
@@ -118,6 +125,12 @@ def _fill_halfway(folder):
 def _fill_risks(folder):
     with open_store(folder) as store:
         risk_walk.index(walk := risk_walk.converged_walk(), store)
+    return walk
+
+
+def _fill_network(folder):
+    with open_store(folder) as store:
+        (walk := trained_walk()).index(store)
     return walk
 
 

@@ -15,6 +15,7 @@ from ledgerfed.audit.results.validation.groups import Groups, Record, groups_of,
 from ledgerfed.audit.results.validation.spread import MEASURE_NAMES
 from ledgerfed.display.wording import Wording, compose
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.plan_words import name_column
 from ledgerfed.protocol.validation import Validation
 
 SOUND_EVENTS: Final = 100
@@ -89,9 +90,12 @@ def _on_estimates(analysis: Validation, records: Sequence[Record]) -> Iterator[s
         )
     with_auroc = [record for record in records if record["auroc"] is not None]
     if reversed_ := [record["group"] for record in with_auroc if record["auroc"] < 0.5]:
-        yield (
-            f"the AUROC is below one half in: {', '.join(reversed_)}; check that {analysis.risk} is the risk "
-            f"of the event, and which value of {analysis.outcome} is the event"
+        yield compose(
+            "the AUROC is below one half in: {}; check that {} is the risk of the event, and which value of "
+            "{} is the event",
+            ", ".join(reversed_),
+            name_column(analysis.risk),
+            name_column(analysis.outcome),
         )
     if certain := [record["group"] for record in with_auroc if not record["auroc_se"]]:
         yield f"the AUROC's interval has no width, and means nothing, in: {', '.join(certain)}"
