@@ -186,6 +186,7 @@ def test_a_researcher_gets_only_the_listed_words_and_no_row_is_read(home, resear
         assert not re.search(f"{HIDDEN}|Secret|AGE_Y|GESCHL|registry.csv", answer.text)
         assert "<b>" not in answer.text or "json" in answer.headers["content-type"]
     assert not re.search(r"\[columns\]|min_cell|range =", answers[5].text)
+    assert "Generated rows: Table 1 by Treatment" in answers[6].text
     preview = researcher.get("/v1/drafts/deaths/preview").json()
     assert (preview["generated"], preview["results"][0]["title"][:14]) == (True, "Generated rows")
 

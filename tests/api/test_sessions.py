@@ -155,7 +155,7 @@ def sign_in_as(browser, account):
     browser.sees("Who are you?")
     browser.fill({"account": account})
     browser.press("Go on")
-    until(lambda: account in browser.text("bdi"))
+    until(lambda: account in browser.text("#person, main"))
 
 
 def look(browser, picture):

@@ -31,6 +31,7 @@ from ledgerfed.tasks.statistics.planning import _KEYS
 DEAD, RELAPSE, SMOKES = Event("status", "dead"), Event("status", "relapse"), Event("smoker", "yes")
 AGE, SEX, ARM = Term("age"), Term("sex", reference="female"), Term("arm", reference=ODD)
 ADULTS = Condition("age", ">=", "40")
+NO_DRUGS = Condition("arm", "not in", levels=("Drugs alone",))
 SURVIVAL = {"time": "days", "event": DEAD}
 ANALYSES = {
     "describe": {
@@ -218,6 +219,18 @@ def test_a_plan_that_the_lists_cannot_express_loses_nothing(codebook):
     ]
 
 
+def test_a_plan_whose_filter_excludes_the_first_level_opens_with_its_true_reference():
+    document = written(plan_of(analysis_of("cox", subset=(NO_DRUGS,))))
+    document["analysis"][0]["formula"] = "days ~ arm"
+    assert read_plan(document, CODEBOOK).analyses[0].predictors == (Term("arm", reference="Bypass"),)
+
+
+def test_the_codebooks_column_takes_no_range_in_another_unit():
+    plan = apply_action(read_plan(tomllib.loads(UPLOADED), CODEBOOK), "reset:age", CODEBOOK)
+    with pytest.raises(FormError, match="Give the range of “Age”"):
+        written(plan)
+
+
 def test_a_plan_is_told_in_words():
     document = written(plan_of(analysis_of("cox", subset=(Condition("sex", "in", levels=("male",)),))))
     facts = dict(describe_plan(document, merge_plan(document, None), {}).analyses["Cox model"])
@@ -245,6 +258,12 @@ def test_a_plan_is_told_in_words():
             {"subset": (Condition("arm", "not in", levels=(ODD,)),)},
             {},
             ["analyses/1/predictors/1/reference"],
+        ),
+        (
+            "fine_gray",
+            {"predictors": (Term("arm", reference="Drugs alone"),), "subset": (NO_DRUGS,)},
+            {},
+            ["analyses/1/predictors/0/reference"],
         ),
         ("cox", {"subset": (Condition("age", ">", "old"),)}, {}, ["analyses/1/subset/0/value"]),
         ("logistic", {}, {"crp": ("0", "9")}, ["columns/crp/low"]),

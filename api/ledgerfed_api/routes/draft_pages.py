@@ -145,12 +145,13 @@ def _form_desk(request: Request) -> FormDesk:
 
 def _preview_page(request: Request, results: Results, name: str) -> Response:
     from ledgerfed.audit.page_reader import PageReader
+    from ledgerfed.sdk.drafting.preview import labels_of
     from ledgerfed_api.pages.result_sections import page_sections
 
     context = {
         "name": name,
         "notes": results.notes,
-        "sections": page_sections(results, PageReader(has_terminal=False)),
+        "sections": page_sections(results, PageReader(labels=labels_of(results), has_terminal=False)),
         "has_figures": any(table.marking for table in results.tables),
         "is_still": True,
     }

@@ -170,7 +170,7 @@ class PlanChoices:
         subset: the conditions of all analyses.
         rows: one of `questions.ROWS`; `id_col` has the patients' ids for it.
         controls: the numbers of disclosure control, by their names in a plan.
-        risk_model: the certified model of a validation, as the plan has it.
+        risk_model: the certified model of a validation, as TOML.
     """
 
     analyses: tuple[AnalysisChoices, ...] = ()
@@ -183,7 +183,7 @@ class PlanChoices:
     visit_col: str = ""
     visit: str = ""
     controls: Mapping[str, str] = field(default_factory=dict)
-    risk_model: Mapping[str, Any] | None = None
+    risk_model: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

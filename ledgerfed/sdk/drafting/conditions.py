@@ -9,17 +9,23 @@ import ast
 from collections.abc import Mapping
 from datetime import date
 from math import nan
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.data.modalities.labels import label
+from ledgerfed.protocol.versions import RULES
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.drafting.answers import number_text, read_number
 from ledgerfed.sdk.drafting.choices import Column, Condition
 from ledgerfed.sdk.drafting.columns import Columns, find_column, require_level
 from ledgerfed.sdk.drafts import FieldError
+from ledgerfed.tasks.statistics.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.expressions import columns_in
 from ledgerfed.tasks.statistics.formula import spelled_column
 from ledgerfed.tasks.statistics.levels import level_of, meanings, number_of
+from ledgerfed.tasks.statistics.plan_file import WrittenPlan
+from ledgerfed.tasks.statistics.planning import filters_of
+from ledgerfed.tasks.statistics.subsets import narrowed
+from ledgerfed.tasks.statistics.variables import Codebook
 
 IN, NOT_IN, PRESENT, MISSING = "in", "not in", "present", "missing"
 _OF_PRESENCE: Final = {PRESENT: "is known", MISSING: "is missing"}
@@ -113,6 +119,11 @@ def read_condition(expression: str, columns: Columns) -> Condition:
             if condition := _read_comparison(columns[name], _SIGNS[type(sign)], right):
                 return condition
     return Condition(expression=expression)
+
+
+def narrowed_codebook(plan: WrittenPlan, entry: Mapping[str, Any]) -> Codebook:
+    """Return a plan's columns without the levels that the conditions of one of its analyses exclude."""
+    return narrowed(codebook_of(plan.columns), filters_of(plan.subset, entry), RULES.version)
 
 
 def expression_in_words(expression: str, columns: Columns) -> str:

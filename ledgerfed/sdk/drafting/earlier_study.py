@@ -17,9 +17,9 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of
 from ledgerfed.options import settings_of as declared_settings
-from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.choices import TaskChoices
+from ledgerfed.sdk.drafting.plan_writing import read_document
 from ledgerfed.sdk.drafting.task_settings import read_settings
 from ledgerfed.sdk.drafts import TASKS, SavedDraft
 from ledgerfed.sdk.own_files import inherited_files
@@ -95,17 +95,6 @@ def plan_document(draft: SavedDraft) -> dict[str, Any]:
     return document | {
         key: list(value) if isinstance(value, tuple) else value for key, value in draft.options().items()
     }
-
-
-def read_document(text: str) -> dict[str, Any]:
-    """Return a plan's TOML document; InvalidValueError: the text is none, or is for another task."""
-    try:
-        document = tomllib.loads(text)
-    except (tomllib.TOMLDecodeError, RecursionError) as error:
-        raise InvalidValueError(f"this is no plan's file: {error}") from error
-    if document.pop("task", STATISTICS) != STATISTICS:
-        raise InvalidValueError("this file is for another task than statistics")
-    return document
 
 
 def _risk_settings(decided: RiskDecisions) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from ledgerfed.tasks.statistics.formula import (
     Formula,
     spelled_column,
 )
+from ledgerfed.tasks.statistics.variables import Codebook
 
 TRANSFORMS: Final = {
     "": "As it is",
@@ -88,12 +89,15 @@ def write_interaction(chosen: Sequence[str], factors: Mapping[str, Sequence[str]
     return [" * ".join(parts) for parts in product(*(factors[name] for name in chosen))]
 
 
-def read_terms(formula: Formula, columns: Columns) -> tuple[Term, ...]:
-    """Return a formula's predictors. Of a column in several shapes, the last counts, so compare the model."""
+def read_terms(formula: Formula, columns: Columns, narrower: Codebook) -> tuple[Term, ...]:
+    """Return a formula's predictors, given the levels that its filters leave in the `narrower` codebook.
+
+    Of a column in several shapes only the last counts, so the caller must compare the models.
+    """
     terms = {}
     for factor in formula.factors:
         if factor.transform or factor.column not in terms:
-            terms[factor.column] = _read_term(factor, columns[factor.column])
+            terms[factor.column] = _read_term(factor, columns[factor.column], narrower)
     return tuple(terms.values())
 
 
@@ -107,8 +111,9 @@ def read_interactions(formula: Formula) -> tuple[tuple[str, ...], ...]:
     return tuple(names for own, names in by_set.items() if not any(own < other for other in by_set))
 
 
-def _read_term(factor: Factor, column: Column) -> Term:
+def _read_term(factor: Factor, column: Column, narrower: Codebook) -> Term:
     if factor.transform != CATEGORY and column.is_number:
         return Term(column.name, factor.transform, knots=factor.knots)
-    reference = column.levels[0] if factor.reference is None else find_level(column, factor.reference)
+    first = narrower[column.name].levels[0]
+    reference = first if factor.reference is None else find_level(column, factor.reference)
     return Term(column.name, CATEGORY if column.is_number else "", reference or "")

@@ -12,8 +12,9 @@ from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.answers import number_text
 from ledgerfed.sdk.drafting.choices import DraftChoices, PlanChoices
-from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, plan_document, read_document
+from ledgerfed.sdk.drafting.earlier_study import EarlierStudy, plan_document
 from ledgerfed.sdk.drafting.plan_reading import read_plan
+from ledgerfed.sdk.drafting.plan_writing import read_document
 from ledgerfed.sdk.drafting.task_settings import read_settings
 from ledgerfed.sdk.drafts import SavedDraft, about_field
 from ledgerfed.tasks.statistics.plan_file import KEYS, require_known

@@ -17,18 +17,15 @@ from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.versions import RULES
 from ledgerfed.sdk.drafting.analysis_writing import AnalysisWriter, chosen_columns, is_answered
 from ledgerfed.sdk.drafting.answers import Mistakes, Place, number_text
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, PlanChoices, Term
 from ledgerfed.sdk.drafting.columns import Columns
+from ledgerfed.sdk.drafting.conditions import narrowed_codebook
 from ledgerfed.sdk.drafting.questions import CONTROLS, METHODS, Ask, Need, Question
 from ledgerfed.sdk.drafts import FieldError
-from ledgerfed.tasks.statistics.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.formula import SPLINE
 from ledgerfed.tasks.statistics.plan_file import WrittenPlan
-from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.subsets import narrowed
 
 _Ranges = Mapping[str, tuple[float, float]]
 _NEED_OF_SHAPE: Final = {"log": Need.POSITIVE, "log1p": Need.ABOVE_MINUS_ONE, "sqrt": Need.FROM_ZERO}
@@ -59,6 +56,15 @@ def locate_faults(plan: PlanChoices, columns: Columns, written: WrittenPlan) -> 
     return [*faults.values()]
 
 
+def excluded_references(plan: PlanChoices, written: WrittenPlan) -> list[FieldError]:
+    """Return the chosen reference levels that a condition excludes; a valid plan takes the next level."""
+    return [
+        fault
+        for index, (analysis, entry) in enumerate(zip(plan.analyses, written.analysis, strict=True))
+        for fault in _excluded_references(analysis, entry, written, ("plan", "analyses", str(index)))
+    ]
+
+
 def plain_words(error: Exception, columns: Columns) -> str:
     """Return a plan's refusal with the form's labels, and without what it says of a plan's file."""
     message = re.sub(r"^analysis '.*?': ", "", str(error))
@@ -67,10 +73,11 @@ def plain_words(error: Exception, columns: Columns) -> str:
     if _SYNTAX.search(clauses[0]):
         return "This does not suit the chosen columns or their ranges. Choose otherwise."
     words = "; ".join(clause for clause in clauses if not _SYNTAX.search(clause))
+    words = words.replace("the formula", "the model")
     words = re.sub(r"\w+_\w+", lambda key: _WORDS_OF_KEYS.get(key[0], key[0]), words)
     for column in columns.values():
         words = words.replace(repr(column.name), f"“{column.title}”")
-    return f"{words[0].upper()}{words[1:]}.".replace("formula", "model")
+    return f"{words[0].upper()}{words[1:]}."
 
 
 def _refusal(entry: Mapping[str, Any], written: WrittenPlan) -> InvalidValueError | None:
@@ -143,7 +150,7 @@ def _excluded_references(
     analysis: AnalysisChoices, entry: Mapping[str, Any], written: WrittenPlan, place: Place
 ) -> Iterator[FieldError]:
     try:
-        left = narrowed(codebook_of(written.columns), filters_of(written.subset, entry), RULES.version)
+        left = narrowed_codebook(written, entry)
     except InvalidValueError:
         return  # a column or a condition is itself at fault, which the next steps find
     for question in METHODS[analysis.method].questions:

@@ -16,25 +16,24 @@ from typing import Any, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import POISSON
 from ledgerfed.protocol.fit_methods import ATE, BY_MEMBER
-from ledgerfed.protocol.versions import RULES
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
 from ledgerfed.sdk.drafting.analysis_writing import AnalysisWriter
 from ledgerfed.sdk.drafting.answers import Mistakes, number_text
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, KeptAnalysis, PlanChoices
 from ledgerfed.sdk.drafting.columns import Columns, offered_columns, read_column
-from ledgerfed.sdk.drafting.conditions import read_condition
+from ledgerfed.sdk.drafting.conditions import narrowed_codebook, read_condition
 from ledgerfed.sdk.drafting.events import read_event
 from ledgerfed.sdk.drafting.formulas import read_interactions, read_terms
 from ledgerfed.sdk.drafting.plan_words import analysis_facts, spelled_out
 from ledgerfed.sdk.drafting.plan_writing import merge_plan
 from ledgerfed.sdk.drafting.questions import CLUSTERED, CONTROLS, COUNTED, JOINED, METHODS, Ask, method_of
+from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.statistics.codebook import uses_in
 from ledgerfed.tasks.statistics.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.formula import parse, parse_factor
 from ledgerfed.tasks.statistics.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.planned_validation import DEFAULT_THRESHOLDS
 from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.subsets import narrowed
 from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns
 
 _DEFAULTS: Final = {"estimand": ATE, "baseline": BY_MEMBER, "thresholds": [*DEFAULT_THRESHOLDS]}
@@ -73,7 +72,7 @@ def read_plan(
         visit_col=visit_col,
         visit=str(document.get("visit", "")),
         controls={key: number_text(value) for key, value in controls.items() if value != getattr(usual, key)},
-        risk_model=document.get("risk_model"),
+        risk_model=toml_text(document["risk_model"]) if "risk_model" in document else "",
     )
 
 
@@ -97,14 +96,18 @@ def _read_analysis(entry: dict[str, Any], whole: WrittenPlan, columns: Columns) 
 def _answers(entry: dict[str, Any], whole: WrittenPlan, columns: Columns) -> Iterator[tuple[str, Any]]:
     """Yield the answers that come closest to an entry."""
     given = {key: value for key, value in entry.items() if value != _DEFAULTS.get(key)}
+    narrower = narrowed_codebook(whole, entry)
     if "formula" in entry:
         formula = parse(entry["formula"])
         given["time" if entry["kind"] == "cox" else "outcome"] = formula.outcome.column
         given["outcome_shape"] = formula.outcome.transform
-        given |= {"predictors": read_terms(formula, columns), "interactions": read_interactions(formula)}
+        given |= {
+            "predictors": read_terms(formula, columns, narrower),
+            "interactions": read_interactions(formula),
+        }
     if "propensity" in entry:
         formula = parse(entry["propensity"])
-        given |= {"treatment": formula.outcome.column, "confounders": read_terms(formula, columns)}
+        given |= {"treatment": formula.outcome.column, "confounders": read_terms(formula, columns, narrower)}
         given["confounder_interactions"] = read_interactions(formula)
     if "offset" in entry:
         offset = parse_factor(given.pop("offset"))
@@ -167,5 +170,5 @@ def _meaning(entry: Mapping[str, Any], whole: WrittenPlan) -> dict[str, Any]:
 
 def _design(formula: str, entry: Mapping[str, Any], whole: WrittenPlan) -> dict[str, DesignColumn]:
     """Return the columns of a formula's design matrix, by their terms' names."""
-    codebook = narrowed(codebook_of(whole.columns), filters_of(whole.subset, entry), RULES.version)
+    codebook = narrowed_codebook(whole, entry)
     return {column.term.name: column for column in design_columns(parse(formula), codebook, intercept=False)}

@@ -9,12 +9,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from ledgerfed.protocol.versions import RULES
 from ledgerfed.sdk.codebook.entries import ColumnKind
 from ledgerfed.sdk.drafting.answers import number_text
 from ledgerfed.sdk.drafting.choices import Column, ColumnChoices
 from ledgerfed.sdk.drafting.columns import Columns, read_column
-from ledgerfed.sdk.drafting.conditions import expression_in_words
+from ledgerfed.sdk.drafting.conditions import expression_in_words, narrowed_codebook
 from ledgerfed.sdk.drafting.events import indicated_event
 from ledgerfed.sdk.drafting.questions import (
     CLUSTERED,
@@ -30,12 +29,10 @@ from ledgerfed.sdk.drafting.questions import (
     Ask,
     method_of,
 )
-from ledgerfed.tasks.statistics.derived_columns import codebook_of
 from ledgerfed.tasks.statistics.entries import written_analysis
 from ledgerfed.tasks.statistics.formula import SPLINE, Factor, parse, parse_factor
 from ledgerfed.tasks.statistics.plan_file import WrittenPlan
 from ledgerfed.tasks.statistics.planning import filters_of
-from ledgerfed.tasks.statistics.subsets import narrowed
 from ledgerfed.tasks.statistics.terms import design_columns, is_category, reference_level
 from ledgerfed.tasks.statistics.variables import Codebook
 
@@ -100,7 +97,7 @@ def spelled_out(document: Mapping[str, Any], whole: WrittenPlan) -> Iterator[dic
 def analysis_facts(entry: Mapping[str, Any], whole: WrittenPlan, columns: Columns) -> Iterator[Fact]:
     """Yield the method and each argument of an analysis that is `spelled_out`."""
     method = METHODS[method_of(entry)]
-    codebook = narrowed(codebook_of(whole.columns), filters_of(whole.subset, entry), RULES.version)
+    codebook = narrowed_codebook(whole, entry)
     yield "Method", method.title
     in_models = dict(_models_in_words(entry, codebook, columns))
     for question in method.questions:

@@ -5,6 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+import tomllib
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import count
@@ -12,6 +13,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import MAX_MIN_CELL, ROUND_TO
+from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import Codebook
 from ledgerfed.sdk.drafting.analysis_writing import (
     AnalysisWriter,
@@ -22,7 +24,7 @@ from ledgerfed.sdk.drafting.analysis_writing import (
 from ledgerfed.sdk.drafting.answers import FormError, Mistakes, read_whole_number
 from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, ColumnChoices, PlanChoices
 from ledgerfed.sdk.drafting.columns import Columns, find_column, offered_columns, write_column
-from ledgerfed.sdk.drafting.plan_faults import locate_faults, plain_words
+from ledgerfed.sdk.drafting.plan_faults import excluded_references, locate_faults, plain_words
 from ledgerfed.sdk.drafting.questions import CLUSTERED, CONTROLS, COUNTED, JOINED, METHODS
 from ledgerfed.sdk.drafts import FieldError
 from ledgerfed.tasks.statistics.codebook import uses_in
@@ -63,8 +65,8 @@ def write_plan(
     indicators = {name for entry in entries for name in uses_in(entry)} - used
     written |= _write_columns(plan, [columns[name] for name in columns if name in indicators], mistakes)
     document |= {"columns": written, "analysis": entries}
-    if plan.risk_model is not None:
-        document["risk_model"] = dict(plan.risk_model)
+    if plan.risk_model:
+        document["risk_model"] = read_document(plan.risk_model)
     _require_valid(document, plan, columns, earlier)
     return {key: value for key, value in document.items() if key not in ("columns", "analysis") or value}
 
@@ -85,6 +87,17 @@ def name_analyses(analyses: Sequence[AnalysisChoices], taken: Collection[str] = 
         name = analysis.name or next(name for name in numbered if name not in names)
         names.add(name)
         yield name
+
+
+def read_document(text: str) -> dict[str, Any]:
+    """Return a plan's TOML document; InvalidValueError: the text is none, or is for another task."""
+    try:
+        document = tomllib.loads(text)
+    except (tomllib.TOMLDecodeError, RecursionError) as error:
+        raise InvalidValueError(f"this is no plan's file: {error}") from error
+    if document.pop("task", STATISTICS) != STATISTICS:
+        raise InvalidValueError("this file is for another task than statistics")
+    return document
 
 
 def merge_plan(document: dict[str, Any], earlier: WrittenPlan | None) -> WrittenPlan:
@@ -140,11 +153,13 @@ def _require_valid(
     document: dict[str, Any], plan: PlanChoices, columns: Columns, earlier: WrittenPlan | None
 ) -> None:
     whole = merge_plan(document, earlier)
+    own = replace(whole, analysis=document["analysis"], risk_model=None)
     try:
         whole.finished()
     except InvalidValueError as error:
-        own = replace(whole, analysis=document["analysis"], risk_model=None)
         faults = locate_faults(plan, columns, own) or [
             FieldError(plain_words(error, columns), PLAN, "analyses")
         ]
         raise FormError(faults) from error
+    if faults := excluded_references(plan, own):
+        raise FormError(faults)

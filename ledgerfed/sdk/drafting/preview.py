@@ -22,8 +22,9 @@ import numpy as np
 
 from ledgerfed.audit.results.study import shown_tables
 from ledgerfed.audit.results.study_release import released
-from ledgerfed.audit.results.study_tables import table_of
+from ledgerfed.audit.results.study_tables import AnalysisTable, table_of
 from ledgerfed.audit.results.value import RUNNING, Results, Table
+from ledgerfed.display.labels import Label, Labels
 from ledgerfed.display.wording import compose
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import sum_configuration
@@ -75,6 +76,17 @@ def preview_draft(
         plan = replace(whole, analysis=[entry], risk_model=None)
         tables.append(_label(_run(plan, lambda: clock() > deadline)))
     return Results(tables=tables, notes=[_HOW])
+
+
+def labels_of(preview: Results) -> Labels:
+    """Return what the plans of a preview's tables call their columns."""
+    plans = (table.shows.plan for table in preview.tables if isinstance(table, AnalysisTable))
+    return {
+        variable.name: Label(title=variable.label or "", unit=variable.measured_in or "")
+        for plan in plans
+        if plan is not None
+        for variable in plan.variables
+    }
 
 
 def _run(written: WrittenPlan, is_late: Callable[[], bool]) -> Table:

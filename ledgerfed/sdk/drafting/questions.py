@@ -136,7 +136,7 @@ _SITE_EFFECTS: Final = Question(
 _STRATA: Final = Question("strata", "Strata", Ask.COLUMNS, "Each has its own baseline hazard.", CATEGORIES)
 _PROPENSITY: Final = (
     replace(
-        _event("treatment", "Treatment, for propensity weights", "Rows are weighted by their inverse."),
+        _event("treatment", "Treatment, for propensity weights", "For inverse probability weighting."),
         level_label="Level that is treated",
         requires="confounders",
     ),

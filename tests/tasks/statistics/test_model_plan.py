@@ -1,5 +1,6 @@
 """A plan cannot show other risks or patients as those of its certified model."""
 
+import tomllib
 from base64 import b64encode
 
 import pytest
@@ -11,6 +12,8 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.sdk.drafting.plan_reading import read_plan
+from ledgerfed.sdk.drafting.plan_writing import merge_plan, write_plan
 from ledgerfed.tasks.statistics.model_plan import CLUSTER, INPUTS, model_columns, model_validation
 from ledgerfed.tasks.statistics.planning import make_plan, require_derivable
 from ledgerfed.tasks.statistics.successor import as_written
@@ -48,6 +51,12 @@ def test_a_site_and_a_successor_take_the_plan_of_any_horizon(horizon):
     plan = plan_of(certified(horizon=horizon))
     require_derivable(plan)
     assert as_written(plan).finished() == plan
+
+
+def test_the_form_of_a_draft_keeps_the_model_and_its_columns():
+    plan = plan_of(certified())
+    choices = read_plan(tomllib.loads(as_written(plan).text()), None)
+    assert merge_plan(write_plan(choices, None), None).finished() == plan
 
 
 @pytest.mark.parametrize(
