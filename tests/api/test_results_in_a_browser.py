@@ -45,6 +45,7 @@ def test_page_and_report_fit_the_screen_and_run_no_name(tmp_path, empty_store, w
                 assert len(browser.find_elements("css selector", "svg.plot")) == plots + (name == "report")
                 assert browser.execute_script(CUT_OFF) == [], name
             assert browser.obstacles() == []
-        browser.find_element("css selector", "details summary").click()
-        assert "survival (95 % CI)" in browser.find_element("css selector", "details").text
+        life_table = browser.find_element("xpath", "//details[summary='Life table']")
+        life_table.find_element("css selector", "summary").click()
+        assert "survival (95 % CI)" in " ".join(life_table.text.split())
         assert browser.errors(site) == []

@@ -124,7 +124,9 @@ def _is_background(table: Table) -> bool:
     if not isinstance(table, AnalysisTable):
         return table.name == ROUNDS_TABLE
     plan, analysis = table.shows.plan, table.shows.analysis
-    return plan is not None and analysis is not None and analysis in map(plan.inputs_of, plan.validations)
+    if plan is None or analysis is None:
+        return False
+    return any(plan.inputs_of(validation) == analysis for validation in plan.validations)
 
 
 def _add_labels(table: AnalysisTable, labels: Labels) -> AnalysisTable:

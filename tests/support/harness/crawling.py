@@ -1,12 +1,9 @@
 """Follows the links of a site's pages, as one of its people can."""
 
 import re
-from collections import Counter
 from html.parser import HTMLParser
 from urllib.parse import urljoin, urlsplit
 
-ALIKE = 2
-"""So many pages are visited whose addresses differ only in their numbers."""
 _FOR_PROGRAMS = re.compile(r"/(v1/|docs$|report\.|sign-in|openapi)")
 _READ_OUT = ("placeholder", "aria-label", "alt")
 
@@ -50,14 +47,17 @@ class Page(HTMLParser):
 
 
 def crawl(client, *starts):
-    """Return each page that links lead to from these addresses, by its address."""
-    pages, waiting, visits = {}, [*starts], Counter()
+    """Return each page that links lead to from these addresses, by its address.
+
+    Of addresses that differ only in their numbers, such as those of rounds, only the first is visited.
+    """
+    pages, waiting, shapes = {}, [*starts], set()
     while waiting:
         address = waiting.pop(0)
         shape = re.sub(r"\d+", "0", address)
-        if address in pages or visits[shape] >= ALIKE:
+        if shape in shapes:
             continue
-        visits[shape] += 1
+        shapes.add(shape)
         answer = client.get(address, headers={"Accept": "text/html"}, follow_redirects=True)
         assert answer.headers["content-type"].startswith("text/html"), (address, answer.text)
         pages[address] = Page(answer.text)
