@@ -115,7 +115,7 @@ def test_only_a_custodians_key_signs_and_only_until_it_is_revoked(app, home):
     assert signs(browser, auth=("", key))
     assert not signs(program, auth=("", key))
     assert not signs(browser, auth=("", key), headers={"Origin": OTHER})
-    assert "&lt;i&gt;office</bdi> (custodian)" in browser.get("/", auth=("", key)).text
+    assert "&lt;i&gt;office</bdi> <small>custodian" in browser.get("/", auth=("", key)).text
     assert run(home, "key", "signing")["custodians"] == ["<i>office"]
     stored = json.loads((home / "readers.json").read_text())["<i>office"]
     assert stored == f"custodian:{sha256(key.encode()).hexdigest()} *"  # no key to an earlier release

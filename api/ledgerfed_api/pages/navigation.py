@@ -118,7 +118,11 @@ def _readable_names(request: Request) -> SiteNames:
 
 def _site_links(request: Request, page: PageValues, site: SiteNames, *, is_of_study: bool) -> list[Link]:
     if page["demo"]:
-        return [Link(*link) for link in page["demo"]["links"]]
+        federations = page["demo"]["labels"].items()
+        return [
+            Link(f"{base}/overview" if base else "/", name, base == page["base"])
+            for base, name in federations
+        ]
     person, labels = person_of(request), {}
     if page["listed"] or page["has_people"]:
         labels["/"] = "Studies"

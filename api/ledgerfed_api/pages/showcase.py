@@ -22,16 +22,15 @@ _LABELS: Final = {"forecast": "Forecasting", "risk": "Risk prediction", "statist
 
 
 def demo_bar(scope: Scope, directory: Path) -> dict[str, Any] | None:
-    """Return what stands above each page of the demo: path, label and whether it is shown, by federation."""
+    """Return what stands above each page of the demo: its federations' `labels`, by their paths' base."""
     top = scope.get(TOP, directory)
     if not (workspaces := demo_workspaces(top)):
         return None
-    links = [
-        ("/" if place == top else f"{STUDY_PREFIX}{task}/overview", _LABELS[task], place == directory)
-        for task, place in workspaces.items()
-    ]
+    labels = {
+        "" if place == top else STUDY_PREFIX + task: _LABELS[task] for task, place in workspaces.items()
+    }
     has_own_clock = workspaces.get("forecast") == directory and (directory / OWN_CHAIN).exists()
-    return {"links": links, "has_own_clock": has_own_clock}
+    return {"labels": labels, "has_own_clock": has_own_clock}
 
 
 def showcase_of(directory: Path, *, with_forecasts: bool) -> dict[str, Any]:
