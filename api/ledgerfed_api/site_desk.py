@@ -13,6 +13,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import hashlib
+import re
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, replace
@@ -206,16 +207,25 @@ class SiteDesk:
     def _checked(self, review: Review) -> schemas.Checked:
         return schemas.Checked(
             fits=review.problem is None,
-            problem=review.problem,
+            problem=review.problem and self._with_names(review.problem),
             columns=[
                 schemas.ColumnCounts(**asdict(count) | {"levels": dict(count.levels)})
                 for count in review.columns
             ],
-            notes=[*dict.fromkeys([*self._notes, *review.notes])],
+            notes=[*dict.fromkeys(map(self._with_names, (*self._notes, *review.notes)))],
             brief=[schemas.BriefLine(question=key, answer=text) for key, text in review.brief.items()],
             weakened=[*review.weakened],
             checked=review.checked,
         )
+
+    def _with_names(self, text: str) -> str:
+        """Return a text that calls the site's tables by their data sets' names, and not by their paths."""
+        for name, data in self.site.datasets.items():
+            text = re.sub(rf"\b{re.escape(name)}-[0-9a-f]{{12}}\.toml", "the mapping", text)
+            if place := data.declared.path or data.declared.folder:
+                for path in (place, str(Path(place).resolve())):
+                    text = re.sub(rf"{re.escape(path)}(?![\w.-])", name, text)
+        return text
 
     def _plain(self, name: str) -> ConsortiumStudy:
         study = self.site.studies[name]

@@ -20,7 +20,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from ledgerfed.cli.output import emit, say
 from ledgerfed.errors import ConfigurationError
@@ -66,6 +66,7 @@ _DESCRIBED: Final = {
     "stage": ("Histologic stage", ""),
 }
 """The label and the unit of each column."""
+Nodes = dict[str, subprocess.Popen[bytes]]
 FOUNDING_SECONDS, ENDING_SECONDS = 600, 60
 _PROGRAM: Final = (sys.executable, "-c", "from ledgerfed.cli import main; main()")
 
@@ -77,7 +78,7 @@ def run_consortium(workspace: Path, *, as_json: bool) -> None:
     if not all((workspace / site / "node" / FOUNDED).exists() for site in SITES):
         prepare(workspace)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with suppress(KeyboardInterrupt), running(workspace, say) as ended:
+    with suppress(KeyboardInterrupt), running(workspace, say) as nodes:
         links = {}
         for site in SITES:
             setup = site_setup.read_setup(home := workspace / site / "node")
@@ -92,7 +93,7 @@ def run_consortium(workspace: Path, *, as_json: bool) -> None:
         emit({"links": links}, as_json=as_json, lines=lines)
         sys.stdout.flush()
         while True:
-            ended()
+            _require_running(workspace, nodes)
             time.sleep(1)
 
 
@@ -129,17 +130,11 @@ def confirm_codebooks(home: Path, *, but: str) -> None:
 
 
 @contextmanager
-def running(
-    workspace: Path, tell: Callable[[str], None], sites: Sequence[str] = SITES
-) -> Iterator[Callable[[], None]]:
-    """Run the nodes of a prepared workspace; yield what raises ConfigurationError once one has ended."""
+def running(workspace: Path, tell: Callable[[str], None], sites: Sequence[str] = SITES) -> Iterator[Nodes]:
+    """Run the nodes of a prepared workspace; yield their processes."""
     founder, *partners = sites
-    homes, nodes = {site: (workspace / site / "node").absolute() for site in sites}, dict[str, Any]()
+    homes, nodes = {site: (workspace / site / "node").absolute() for site in sites}, Nodes()
     file, began = (workspace / founder / "federation.toml").absolute(), time.monotonic()
-
-    def ended() -> None:
-        for site in (site for site, node in nodes.items() if node.poll() is not None):
-            raise ConfigurationError(f"the node of {site} has ended; {workspace / site / 'log'} says why")
 
     def start(site: str, *command: str) -> None:
         log = stack.enter_context((workspace / site / "log").open("wb"))
@@ -157,7 +152,7 @@ def running(
 
     def hear(site: str, event: str) -> None:
         while f'"event": {json.dumps(event)}'.encode() not in (workspace / site / "log").read_bytes():
-            ended()
+            _require_running(workspace, nodes)
             if time.monotonic() - began > FOUNDING_SECONDS:
                 raise ConfigurationError(f"{site} has not started in time; see {workspace / site / 'log'}")
             time.sleep(0.2)
@@ -183,10 +178,15 @@ def running(
             as_founder("approve", *partners, "--yes")
         for site in sites:
             hear(site, "page")
-        yield ended
+        yield nodes
 
 
-def _stop(nodes: dict[str, subprocess.Popen[bytes]]) -> None:
+def _require_running(workspace: Path, nodes: Nodes) -> None:
+    for site in (site for site, node in nodes.items() if node.poll() is not None):
+        raise ConfigurationError(f"the node of {site} has ended; {workspace / site / 'log'} says why")
+
+
+def _stop(nodes: Nodes) -> None:
     for node in nodes.values():
         node.terminate()
     for node in nodes.values():
@@ -224,5 +224,7 @@ def _write_data(folder: Path, clinic: str, *, in_database: bool) -> dict[str, di
     with closing(sqlite3.connect(folder / "registry.db")) as database:
         coded.to_sql("patients", database, index=False)
     url = f"sqlite:///{(folder / 'registry.db').absolute()}"
-    about["description"] += "; GENDER is 1 for male and 2 for female"
+    about["description"] += (
+        ". GENDER is 1 for male and 2 for female, FOLLOW_UP is in days, and OUTCOME is 1 for the event"
+    )
     return {"patients": {"url": url, "query": "SELECT * FROM patients", **about}, **sets}

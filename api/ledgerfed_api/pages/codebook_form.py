@@ -55,7 +55,13 @@ class EntryForm:
 
 def codebook_form(data: SiteData) -> dict[str, Any]:
     """Return the context of the page; it reads the data set once."""
-    context = {"name": data.name, "codebook": data.codebook(), "kinds": KINDS, "units": USUAL_UNITS}
+    context = {
+        "name": data.name,
+        "description": data.declared.description,
+        "codebook": data.codebook(),
+        "kinds": KINDS,
+        "units": USUAL_UNITS,
+    }
     try:
         suggestion = data.suggest_codebook()
     except LedgerFedError as error:

@@ -1,6 +1,6 @@
 // Shows a site's own counts and quartiles of one column, beside the study's range.
 export const element = (name, text = "", className = "") => Object.assign(document.createElement(name), { textContent: text, className });
-const readable = number => number.toLocaleString("en", { maximumSignificantDigits: Math.abs(number) < 1000 ? 3 : 7, maximumFractionDigits: 6 });
+const readable = number => number.toLocaleString("en", Math.abs(number) < 100 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 });
 const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
 
 // A box plot whose width is the study's range; values beyond that end at its edge.

@@ -98,3 +98,29 @@ document.addEventListener("change", event => {
   if (event.target.tagName === "SELECT") onEdit(event);
   if (event.target.matches("[data-column]")) showReading(event.target);
 });
+
+// What a custodian has chosen outlasts a visit to the codebook. A level that has another name there is asked again.
+const KEPT = `choices ${location.pathname}`;
+const question = control => `${control.form.elements.data?.value} ${control.name} ${control.closest("label")?.firstElementChild.textContent}`;
+const isEdited = control => control.tagName === "SELECT"
+  ? control.value !== "" && !control.selectedOptions[0].defaultSelected
+  : control.type === "text" && control.value !== control.defaultValue;
+
+document.addEventListener("click", ({ target }) => {
+  if (!target.matches?.("[data-keeps-choices]")) return;
+  const kept = [...target.closest("form").elements].filter(isEdited);
+  sessionStorage.setItem(KEPT, JSON.stringify(kept.map(control => [question(control), control.value])));
+});
+
+async function restoreChoices(form) {
+  const kept = JSON.parse(sessionStorage.getItem(KEPT) ?? "[]");
+  sessionStorage.removeItem(KEPT);
+  for (const [asked, value] of kept) { // in the form's order, so a column comes before its codes
+    const control = [...form.elements].find(control => control.name && question(control) === asked);
+    if (!control) continue;
+    control.value = value;
+    if (control.matches("[data-column]")) await showReading(control);
+  }
+}
+const signature = document.querySelector("#signature:has([data-keeps-choices])");
+if (signature) restoreChoices(signature);
