@@ -17,6 +17,7 @@ from support.harness.node_processes import called
 from support.harness.waiting import PATIENCE, until
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.store.site_setup import read_setup
 from ledgerfed.transport.web_server import listen, web_server
 
@@ -199,6 +200,8 @@ def test_a_form_and_its_file_outlast_their_session(url, home, tmp_path):
 
 @pytest.mark.slow
 def test_a_page_that_renews_itself_outlasts_its_session_only_with_entries(url, home, tmp_path):
+    trial = SiteData.all(home)["trial"]
+    trial.confirm(trial.suggest_codebook().entries)
     with visiting(tmp_path / "browser") as browser:
         browser.get(url + "/")
         sign_in_as(browser, "account-1")
