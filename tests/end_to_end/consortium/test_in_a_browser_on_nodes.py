@@ -20,13 +20,16 @@ import pytest
 from aiosmtpd.controller import Controller
 from sqlalchemy import create_engine
 from support.harness.chromium import visiting
+from support.harness.draft_form import DraftForm
 from support.harness.node_processes import called
 from support.harness.ports import reserved_port
 from support.harness.processes import finished, started
+from support.harness.review_forms import check, confirm_codebook, describe, look, map_column, sign
 from support.harness.waiting import until
 
 from ledgerfed.cli.demo_consortium import OTHER_NAMES, SITES, prepare, running
 from ledgerfed.data.datasets.transit import load_transit
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.drafts import Drafts
 from ledgerfed.sdk.toml_text import toml_text
 
@@ -68,17 +71,7 @@ class Sites:
         browser.press("Sign in")
 
     def look(self, name):
-        """Hold the page to axe and to a phone's width, and keep its picture if asked to."""
-        browser = self.browser
-        for width in (390, 1100):
-            browser.as_wide_as(width)
-            browser.execute_script("scrollTo(0, 0)")
-            assert browser.execute_script("return document.documentElement.scrollWidth") <= width, name
-            if kept := os.environ.get("SCREENSHOTS"):
-                height = browser.execute_script("return document.body.scrollHeight")
-                browser.as_wide_as(width, min(height, 2600 if width < 400 else 1560))
-                browser.save_screenshot(f"{kept}/{name}-{width}.png")
-        assert browser.obstacles() == [], name
+        look(self.browser, name)
 
     def open(self, site, study):
         self.browser.get(self.urls[site] + "/")
@@ -91,13 +84,8 @@ class Sites:
         self.sign("Approve and sign")
 
     def sign(self, label):
-        browser = self.browser
-        browser.press("Check the data")
-        browser.sees("The data fit", "form output")
-        browser.fill({"ethics": "EC 2026-114"})
-        browser.press(label, confirms=True)
-        browser.sees("Who has answered")
-        until(lambda: "Check the data" not in browser.text())
+        sign(self.browser, label)
+        self.browser.sees("Who has answered")
 
 
 def set_up(folder, stack, postgres_url, sites):
@@ -162,25 +150,22 @@ def draft_the_first(sites):
     browser = sites.browser
     sites.at_north_as("researcher-1")
     browser.press("Data sets")
-    browser.press("Show its columns")
-    browser.sees("days (number)")
+    browser.press("Show its codebook")
+    browser.sees("numbers, in days")
     browser.get(sites.urls["north"] + "/propose?data=patients")
-    browser.fill({"name": "liver", "purpose": "Survival in four liver clinics"})
-    for name, ends in {"age": ("18", "100"), "days": ("0", "6000")}.items():
-        browser.fill({f"plan/columns/{name}/range/#{at}": end for at, end in enumerate(ends)})
-    browser.fill({"plan/columns/sex/levels": "female, male", "plan/columns/died/levels": "no, yes"})
-    first = {"name": "baseline", "columns": "age, sex", "by": "died"}
-    browser.fill({f"plan/analysis/#0/{key}": value for key, value in first.items()})
-    browser.press("Add an analysis")
-    second = {"name": "survival", "kind": "Kaplan-Meier curves", "time": "days", "event": "died"}
-    browser.fill({f"plan/analysis/#1/{key}": value for key, value in second.items()})
+    form = DraftForm(browser)
+    form.answer({"Name": "liver", "Purpose": "Survival in four liver clinics"})
+    form.analysis("Table 1", {"Columns to describe": ["Age (years)", "Sex"], "Groups": "Death or transplant"})
+    followed = {"Follow-up time": "Follow-up (days)", "Event": ("Death or transplant", "yes")}
+    form.analysis("Kaplan-Meier curves", followed)
+    form.ranges({"Age (years)": (18, 100), "Follow-up (days)": (0, 6000)})
     sites.look("draft")
-    browser.fill({"plan/analysis/#0/columns": "age, weight"})
+    form.ranges({"Age (years)": (100, 18)})
     browser.press("Send it")
-    browser.sees("'weight'", ".refused")
-    assert browser.find("[name=name]").get_property("value") == "liver"
-    browser.fill({"plan/analysis/#0/columns": "age, sex"})
-    browser.press("Send it")
+    until(form.marked)
+    assert form.chosen("Name") == "liver"
+    form.ranges({"Age (years)": (18, 100)})
+    form.send()
     browser.sees("It waits for this site's custodian")
     assert "Propose and sign" not in browser.text()
 
@@ -220,19 +205,18 @@ def map_at_west(sites):
     browser = sites.browser
     sites.open("west", "liver")
     browser.press("patients")
-    browser.sees("Your column")
+    browser.press("Confirm its codebook")
+    describe(browser, OTHER_NAMES["age"], label="Age")
+    describe(browser, OTHER_NAMES["sex"], label="Sex", codes={"1": "male", "2": "female"})
+    describe(browser, OTHER_NAMES["days"], label="Follow-up", unit="days")
+    describe(browser, OTHER_NAMES["died"], label="Outcome", codes={"0": "alive", "1": "dead or transplanted"})
+    sites.look("codebook")
+    confirm_codebook(browser)
     browser.press("Check the data")
-    assert browser.switch_to.active_element == browser.find("select")  # it stays on "Choose…"
-    assert browser.text("form output") == ""
-    rows = [one.get_property("value") for one in browser.find_elements("css selector", "[name$='/name']")]
-    browser.fill({f"mapping/#{at}/column": OTHER_NAMES[name] for at, name in enumerate(rows)})
-    browser.press("Check the data")
-    browser.sees("78 not allowed", "[data-counts='statistics/sex']")
-    assert not browser.find("[data-after-check]").is_enabled()
-    codes = {"sex": "1=male, 2=female", "died": "0=no, 1=yes"}
-    browser.fill({f"mapping/#{rows.index(name)}/codes": text for name, text in codes.items()})
-    browser.press("Check the data")
-    browser.sees("The data fit", "form output")
+    assert browser.switch_to.active_element == browser.find("[data-name=died] select")  # on "Choose…"
+    assert browser.text("#signature output") == ""
+    map_column(browser, "died", OTHER_NAMES["died"], {"0": "no", "1": "yes"})
+    check(browser)
     sites.look("approve")
     sites.sign("Approve and sign")
 
@@ -242,7 +226,7 @@ def read_results(sites, study):
     browser, link = sites.browser, sites.mailed(f"The study {study} has finished")
     sites.at_north_as("reader-1", link.removeprefix(sites.urls["north"]))
     browser.press("See the results")
-    browser.sees("Results", "h1, nav")
+    browser.sees("Results", "main h1")
     sites.look(f"results-{study}")
     status, report = browser.fetched(f"{link}/report.html")
     assert (status, "VERIFIED" in report.upper(), "REJECTED:" in report) == (200, True, False)
@@ -272,24 +256,18 @@ def test_a_study_and_its_successor_from_the_draft_to_the_report(sites):
 
     sites.at_north_as("custodian-1", "/studies/liver")
     browser.press("Extend this study")
-    browser.fill({"data": "patients"})
-    browser.press("Continue")
-    plan = sites.folder / "more.toml"
-    plan.write_text(
-        toml_text(
-            {"analysis": [{"name": "odds", "kind": "glm", "formula": "died ~ age", "family": "binomial"}]}
-        )
+    browser.sees("Kaplan-Meier curves", "#earlier")
+    form = DraftForm(browser)
+    form.answer({"Name": "liver-2", "Purpose": "The same, <b>with odds ratios</b>", "Fewest sites": "3"})
+    form.analysis(
+        "Logistic regression", {"Outcome": ("Death or transplant", "yes")}, predictors=["Age (years)"]
     )
-    browser.fill({"name": "liver-2", "purpose": "The same, <b>with odds ratios</b>"})
-    browser.find("[type=file]").send_keys(str(plan))
-    browser.press("Who is asked")
-    browser.fill({"least": "3"})
-    browser.press("Send it")
+    form.send()
     sites.sign("Propose and sign")
     sites.open("west", "liver-2")
     browser.sees("The same, <b>with odds ratios</b>")
     browser.press("patients")
-    assert browser.find("[name$='/column'] :checked").text in OTHER_NAMES.values()  # it is remembered
+    assert browser.find("[data-name=died] [data-column]").get_property("value") == OTHER_NAMES["died"]
     browser.press("Decline")
     browser.fill({"reason": "No consent for this purpose"})
     browser.press("Decline and sign", confirms=True)
@@ -300,11 +278,11 @@ def test_a_study_and_its_successor_from_the_draft_to_the_report(sites):
         browser.get(f"{sites.urls[site]}/studies/liver-2")
         browser.press("Accept that the difference from liver shows the figures of west", confirms=True)
         until(lambda: "Accept that" not in browser.text() and "Who has answered" in browser.text())
-    assert "odds" in read_results(sites, "liver-2")
+    assert "odds ratio" in read_results(sites, "liver-2")
 
     browser.get(sites.urls["east"] + "/studies/liver-2")
     browser.press("See the results")
-    browser.sees("odds")
+    browser.sees("odds ratio")
     links = browser.execute_script(
         "return [...document.querySelectorAll('[href], [src]')].map(a => a.href || a.src)"
     )
@@ -323,18 +301,19 @@ def test_a_study_and_its_successor_from_the_draft_to_the_report(sites):
 def test_a_risk_study_runs_the_same_way(sites):
     browser = sites.browser
     sites.at_north_as("custodian-1", "/propose")
-    browser.fill({"data": "visits", "task": "The risk of an event"})
-    browser.press("Continue")
-    browser.fill({"name": "two-years", "purpose": "Death or a transplant within two years"})
+    form = DraftForm(browser)
+    form.answer({"Data set": "visits", "Kind of study": "The risk of an event"})
+    form.answer({"Name": "two-years", "Purpose": "Death or a transplant within two years"})
+    form.answer({"Outcome": ("Death or transplant within two years", "yes")})
     sites.look("draft-risk")
-    browser.press("Send it")
+    form.send()
     browser.press("Check the data")
     browser.sees("bilirubin", "#findings dl:not(#brief)")
     sites.sign("Propose and sign")
     for site in SITES[1:]:
         sites.approve(site, "two-years", "visits")
     until(lambda: any("two-years has finished" in one["Subject"] for one in sites.mails), seconds=900)
-    assert "bilirubin" in read_results(sites, "two-years")
+    assert "Serum bilirubin" in read_results(sites, "two-years")
 
 
 def test_a_forecast_study_runs_the_same_way(sites):
@@ -345,13 +324,16 @@ def test_a_forecast_study_runs_the_same_way(sites):
         setup = tomllib.loads((path := sites.folder / site / "node" / "site.toml").read_text())
         setup["data"]["entries"] = {"path": str(table)}
         path.write_text(toml_text(setup))
+        entries = SiteData.all(path.parent)["entries"]
+        entries.confirm(
+            replace(entry, name=f"of_{entry.name}") for entry in entries.suggest_codebook().entries
+        )
     sites.at_north_as("custodian-1", "/propose")
-    browser.fill({"data": "entries", "task": "Forecasts of series"})
-    browser.press("Continue")
-    browser.fill({"name": "next-week", "purpose": "Riders in the next week"})
-    browser.press("Further settings")
-    browser.fill({"settings/horizon": "7"})
-    browser.press("Send it")
+    form = DraftForm(browser)
+    form.answer({"Data set": "entries", "Kind of study": "Forecasts of series"})
+    form.answer({"Name": "next-week", "Purpose": "Riders in the next week"})
+    form.answer({"What to forecast": "of_riders", "Time steps ahead": "7"})
+    form.send()
     sites.sign("Propose and sign")
     for site in SITES[1:]:
         sites.approve(site, "next-week", "entries")
