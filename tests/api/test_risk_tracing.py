@@ -51,7 +51,8 @@ def test_a_doubtful_value_is_named_in_its_row_alone(node, home, tmp_path):
     assert {one["unique_id"]: one["doubts"] for one in home.get("/v1/risks").json()["items"]} == expected
     assert home.post("/v1/risks", json=SENT).json()["items"][0]["doubts"] == DOUBT
     page = unescape(home.get("/risks").text)
-    assert [DOUBT in row for row in page.split("<tr>") if '"row">9<' in row] == [True]
+    in_words = DOUBT.replace("lactate.last", "lactate, newest value")
+    assert [in_words in row for row in page.split("<tr>") if '"row">9<' in row] == [True]
     assert "Doubtful values in 1 of 3 cases" in page
     assert re.search(rf"\n *9 .*DOUBTFUL: {DOUBT}\n", called("predict", "--dir", str(node)).out)
     written = called("predict", "--dir", str(node), "-o", str(tmp_path / "risks.csv"))
