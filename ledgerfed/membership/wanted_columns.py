@@ -12,6 +12,9 @@ from typing import Final
 AN_EVENT: Final = "1 for the event, 0 for none"
 A_FLAG: Final = "1 for yes, 0 for no"
 IDS: Final = "patients' ids"
+NUMBERS_IN: Final = "numbers in "
+TIMES: Final = "ds"
+"""The name of the times in each table of a risk study."""
 _RANGE: Final = re.compile(r"(?P<low>-?\d[\d.e+-]*) to (?P<high>-?\d[\d.e+-]*)(?: (?P<unit>.+))?")
 
 
@@ -32,6 +35,8 @@ class WantedColumn:
     @property
     def unit(self) -> str:
         """What follows the range that it `expects`, such as "years" in "18 to 100 years"; or nothing."""
+        if self.expects.startswith(NUMBERS_IN) and not self.levels:
+            return self.expects.removeprefix(NUMBERS_IN)
         match = None if self.levels else _RANGE.fullmatch(self.expects)
         return (match["unit"] or "") if match else ""
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -32,7 +32,7 @@ from ledgerfed.node.runtime.task import task_named
 from ledgerfed.protocol.charter import Stance
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.small_federation import planned_caveats
-from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study, with_data_set
+from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study, listed_names, with_data_set
 from ledgerfed.sdk.keywords import ApproveKeywords, Place
 from ledgerfed.sdk.own_files import OwnFiles, inherited_files, own_files, validated_model, validation_files
 from ledgerfed.sdk.study_settings import UNWRITTEN, Asked, Notes, require_only_file, write_study_settings
@@ -239,11 +239,6 @@ def contribution_of(
         keeps_rows=changes_terms and not names_more and given["rules"] is None,
         rules=given["rules"],
     )
-
-
-def listed_names(given: str | Sequence[str]) -> list[str]:
-    """Return members' names, which may also stand in one text with commas."""
-    return [one.strip() for text in ([given] if isinstance(given, str) else given) for one in text.split(",")]
 
 
 def _asked(

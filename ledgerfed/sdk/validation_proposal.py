@@ -19,6 +19,7 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.runtime.studies.choosing import named_directory
 from ledgerfed.node.runtime.studies.model_origin import pack_model
+from ledgerfed.node.runtime.studies.table_check import with_units_of_training
 from ledgerfed.protocol.certified_model import CertifiedModel
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.data_keywords import Mapped, find_data_set, keywords_for_study
@@ -58,7 +59,7 @@ def validation_proposal(
     plan = written.finished()
     training = own_files(folder)
     if (data := find_data_set(home, table, mapped)) is not None:
-        wanted, training = wanted_with_model(plan, model), OwnFiles()
+        wanted, training = with_units_of_training(home, model, wanted_with_model(plan, model)), OwnFiles()
         table, given = keywords_for_study(
             data, given, mapped, wanted=wanted, modalities=model.basis.modalities
         )

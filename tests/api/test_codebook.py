@@ -3,6 +3,7 @@
 import json
 import re
 from dataclasses import replace
+from types import SimpleNamespace
 
 import numpy as np
 import pandas as pd
@@ -10,9 +11,12 @@ import pytest
 from ledgerfed_api import readers
 from ledgerfed_api.readers import Role
 from support.federations.custodian_office import ARM, IN_WEEKS, PLAN, open_office, stays
+from support.federations.served_studies import HERE
 
 import ledgerfed as lf
 from ledgerfed.data.tables import sql
+from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.node.runtime.studies.table_check import with_units_of_training
 from ledgerfed.sdk.codebook.labels import study_entries
 from ledgerfed.store.site_record import check_record, entries
 
@@ -265,3 +269,68 @@ def test_a_damaged_codebook_is_named_and_signs_nothing(office):
     (office.home / "codebooks" / "file.json").write_text("[]")
     assert "restore or delete codebooks/file.json" in office.check()["problem"]
     assert (office.approve().is_success, office.actions()) == (False, [])
+
+
+def followed(days_a_unit=1, mmhg_a_unit=1):
+    random = np.random.default_rng(1)
+    days, pressure = random.integers(1, 400, 300), random.integers(100, 200, 300)
+    return pd.DataFrame(
+        {"FU": days / days_a_unit, "BP": pressure / mmhg_a_unit, "DEAD": random.integers(0, 2, 300)}
+    )
+
+
+def as_measured(time, pressure):
+    return {
+        "FU": {"name": "follow_up", "unit": time},
+        "BP": {"name": "sbp", "unit": pressure},
+        "DEAD": {"name": "dead"},
+    }
+
+
+@pytest.mark.ci
+def test_a_risk_study_names_its_units_and_a_partner_converts_times_and_predictors(office):
+    south = office.sites.home("south")
+    followed().to_csv(south / "t.csv", index=False)
+    (south / "site.toml").write_text('url = "https://south.example"\ndata.t.path = "t.csv"\n')
+    theirs, changes = (proposer := lf.consortium(south)).datasets["t"], as_measured("days", "mmHg")
+    theirs.confirm(replace(entry, **changes[entry.column]) for entry in theirs.suggest_codebook().entries)
+    keywords = {"target": "dead", "time": "follow_up", "horizon": "180", "purpose": "Why", "task": "risk"}
+    proposer.propose("study", "t", predictors=["sbp"], **keywords)
+    assert proposer.studies["study"].show().settings["measured in"] == "ds in days; sbp in mmHg"
+    proposer.propose("next", "t", predecessor="study", time="follow_up", purpose="Why")
+    assert proposer.studies["next"].wanted() == proposer.studies["study"].wanted()
+    office.sites.share()
+
+    office.write(followed(days_a_unit=7, mmhg_a_unit=7.500615758))
+    office.confirm(**as_measured("weeks", "kPa"))
+    assert "Converted from kPa to mmHg" in office.page()
+    assert "Converted from weeks to days" in office.page("/studies/study?data=file&row=2&column=FU")
+    for body in (
+        {"columns": {"time": "FU"}},
+        {"mapping": [{"table": "outcomes", "name": "ds", "column": "FU"}]},
+    ):
+        check = office.check(**body)
+        medians = {count["name"]: count["quartiles"][2] for count in check["columns"] if count["quartiles"]}
+        assert check["fits"], check
+        assert medians == pytest.approx({"ds": followed()["FU"].median(), "sbp": followed()["BP"].median()})
+
+
+def test_a_unit_without_its_column_is_refused(office):
+    office.write(followed())
+    with pytest.raises(lf.LedgerFedError, match="as age=years; got 'mmHg'"):
+        lf.consortium(office.home).draft("study", "file", task="risk", target="DEAD", measured_in=["mmHg"])
+
+
+@pytest.mark.ci
+def test_a_validation_has_the_units_of_its_models_study(office):
+    office.write(followed())
+    site = lf.consortium(office.sites.home("south"))
+    site.propose("study", office.table, purpose="Why", task="risk", target="DEAD", measured_in=["BP=mmHg"])
+    office.sites.share()
+    for partner in (HERE, "east", "west"):
+        office.sites.approve(partner, "study", office.table, "--target", "DEAD")
+    office.sites.share()
+    office.sites.start_on_paper("south", "study")
+    model = SimpleNamespace(federation=office.sites.record("south", "study").federation)
+    (pressure,) = with_units_of_training(site.directory, model, [WantedColumn("outcomes", "BP")])
+    assert pressure.unit == "mmHg"

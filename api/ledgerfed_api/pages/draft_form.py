@@ -16,7 +16,7 @@ from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
 from ledgerfed.sdk.drafting import questions
 from ledgerfed.sdk.drafting.analysis_writing import chosen_columns, is_answered
-from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, ColumnChoices, DraftChoices
+from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, ColumnChoices, DraftChoices, TaskChoices
 from ledgerfed.sdk.drafting.columns import offered_columns, usual_event
 from ledgerfed.sdk.drafting.conditions import comparisons_of, expression_in_words
 from ledgerfed.sdk.drafting.earlier_study import EarlierStudy
@@ -67,6 +67,9 @@ class DraftForm:
                 column for column in self.columns.values() if not indicated_event(column, self.columns)
             ]
         offered = [column for column in offered if question.takes(column)]
+        if isinstance(owner, TaskChoices) and question.key == "predictors":
+            roles = (owner.target.column, owner.series, owner.time)
+            offered = [column for column in offered if column.name in names or column.name not in roles]
         if question.key == "categorical":
             offered = [column for column in offered if column.is_number]
         if question.ask is Ask.EVENT and question.kinds[0] is ColumnKind.CATEGORY:

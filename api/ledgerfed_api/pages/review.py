@@ -14,7 +14,7 @@ from fastapi import Request
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed.membership.studies.record import Stage, StudyRecord
-from ledgerfed.membership.wanted_columns import WantedColumn
+from ledgerfed.membership.wanted_columns import TIMES, WantedColumn
 from ledgerfed.node.runtime.studies.disclosing import naming_offer
 from ledgerfed.node.runtime.studies.exposure import Exposures
 from ledgerfed.node.runtime.studies.overview import Part, StudySummary
@@ -152,6 +152,8 @@ def _with_roles(form: ReviewForm, data: SiteData, wanted: Sequence[WantedColumn]
         return form
     ids = codebook.id_entry()
     roles = {"series": ("Patient's or machine's id", ids.column if ids else ""), "time": ("Time", "")}
+    if any((column.table, column.name) == (OUTCOMES, TIMES) for column in wanted):
+        del roles["time"]
     if not wanted:
         roles = {"target": ("What to forecast", ""), "time": ("Time", ""), "series": ("Series", "")}
     columns = {entry.column: describe_entry(entry) for entry in codebook.of_table(OUTCOMES)}

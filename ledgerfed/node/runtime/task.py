@@ -151,6 +151,11 @@ class Task(TaskSettings):
         del config
         return ()
 
+    def with_units(self, wanted: Sequence[WantedColumn], settings: Any) -> tuple[WantedColumn, ...]:
+        """Return the `wanted_columns` with the units that only a proposal's settings name."""
+        del settings
+        return tuple(wanted)
+
     def drafted_columns(
         self, plan: str, earlier: Any, options: Mapping[str, Any]
     ) -> tuple[WantedColumn, ...]:

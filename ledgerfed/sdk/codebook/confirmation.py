@@ -13,16 +13,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
-from typing import Final
 
 from ledgerfed.data.modalities.source import plain
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.wanted_columns import TIMES
 from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.suggestion import as_name, is_name
 from ledgerfed.sdk.codebook.units import find_conversion, unit_in_name
-
-_TIMES: Final = "ds"
 
 
 class EntryError(InvalidValueError):
@@ -66,10 +64,10 @@ def _mistakes(
         yield "column", f"{entry.column!r} is described twice; leave one out"
     if not is_name(entry.name):
         yield "name", f"a name has letters, digits and _, got {entry.name!r}; write {as_name(entry.name)}"
-    if entry.column == _TIMES and entry.name != _TIMES:
+    if entry.column == TIMES and entry.name != TIMES:
         yield (
             "name",
-            f"{_TIMES!r} has the times by which tables are joined; keep that name, and give it a label",
+            f"{TIMES!r} has the times by which tables are joined; keep that name, and give it a label",
         )
     for other in others:
         if plain(other.name) == plain(entry.name):

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from ledgerfed.data.modalities.named import named_in, names_of
 from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, columns_read, modality_reads
-from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, WantedColumn
+from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, NUMBERS_IN, TIMES, WantedColumn
 from ledgerfed.node.runtime.site import Site
 from ledgerfed.node.runtime.storage.withdrawal_record import read_record
 from ledgerfed.protocol.configuration import FederationConfig
@@ -17,6 +17,7 @@ from ledgerfed.tasks.risk.model.data import labelled, read_tables
 from ledgerfed.tasks.risk.model.fit_patients import MOST_ANSWERS, MOST_FITS
 from ledgerfed.tasks.risk.model.one_table import joined_by, own_encoding
 from ledgerfed.tasks.risk.model.own_settings import OUTCOMES
+from ledgerfed.tasks.risk.options import unit_key
 from ledgerfed.tasks.table_patients import named_patients, table_patients
 
 
@@ -53,6 +54,22 @@ def wanted_columns(basis: RiskBasis) -> tuple[WantedColumn, ...]:
                 WantedColumn(table, name, A_FLAG if name in flags else ", ".join(own_levels), own_levels)
             )
     return tuple(wanted)
+
+
+def with_units(
+    wanted: Sequence[WantedColumn], units: Mapping[str, str], basis: RiskBasis
+) -> tuple[WantedColumn, ...]:
+    """Return the columns with the units of their numbers, and each table's times if these have one."""
+    own = own_encoding(basis.encodings)
+    tables = (OUTCOMES, *(encoding.name for encoding in basis.encodings if encoding is not own))
+    times = [WantedColumn(table, TIMES, label="Time") for table in tables if unit_key(table, TIMES) in units]
+    named = []
+    for column in (*wanted, *times):
+        unit = units.get(unit_key(column.table, column.name))
+        named.append(
+            replace(column, expects=f"{NUMBERS_IN}{unit}") if unit and not column.expects else column
+        )
+    return tuple(named)
 
 
 def patients(site: Site, basis: RiskBasis) -> Patients:

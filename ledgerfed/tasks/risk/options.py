@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.options import given_for, setting, settings_of
+from ledgerfed.options import Scope, given_for, setting, settings_of
 
 DESCENT, ONE_PASS = "descent", "one-pass"
 OF_OPEN_UPDATES: Final = ("min_events", "min_units")
@@ -65,6 +65,19 @@ class Predictors:
 
 
 @dataclass(frozen=True, slots=True)
+class ColumnUnits:
+    """What partners are told of the numbers; no model depends on it."""
+
+    measured_in: tuple[str, ...] = setting(
+        (),
+        "A column's unit, such as age=years, labs.creatinine=mg/dL, or ds=days for times. Partners' "
+        "codebooks convert to it.",
+        scope=Scope.FOUNDING,
+        metavar="COLUMN=UNIT",
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class HiddenFit:
     """How a model is fitted under secure aggregation."""
 
@@ -78,6 +91,11 @@ class HiddenFit:
         None, "Each patient's or machine's differential privacy budget; implies secure aggregation."
     )
     delta: float | None = setting(None, "The chance that epsilon does not hold; default: one in a million.")
+
+
+def unit_key(table: str, name: str) -> str:
+    """Return what `measured_in` calls a column of the outcomes, or of a modality."""
+    return name if table == "outcomes" else f"{table}.{name}"
 
 
 def require_fit(fit: str | None, *, is_hidden: bool, has_own_sums: bool) -> None:
@@ -97,4 +115,4 @@ def refuse_open_limits(chosen: Collection[str]) -> None:
         raise ConfigurationError(f"{flag} concerns open updates; with secure aggregation, leave it out")
 
 
-GROUPS: Final = (Predictors, RiskPlan, HiddenFit)
+GROUPS: Final = (Predictors, RiskPlan, HiddenFit, ColumnUnits)

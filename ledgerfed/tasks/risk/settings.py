@@ -33,7 +33,8 @@ class RiskDecisions(Settings):
 
     Without a `fit`, secure sums take one pass, and without `rules` they are rules 7, as an inviter or a
     proposal of an earlier release means it. A founder's file is `settled` before it is used. With open
-    updates, `stated_cases` is the founder's number of cases, to a power of two.
+    updates, `stated_cases` is the founder's number of cases, to a power of two. `measured_in` has the units
+    of columns, each as COLUMN=UNIT; it is no part of the configuration.
     """
 
     CONSTANTS: ClassVar = {"task": RISK}
@@ -42,13 +43,25 @@ class RiskDecisions(Settings):
     fit: str | None = None
     rules: int | None = None
     stated_cases: int | None = None
+    measured_in: tuple[str, ...] | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
+        for text in self.measured_in or ():
+            if not all(part.strip() for part in text.partition("=")):
+                raise InvalidValueError(
+                    f"measured_in has a column with its unit, as age=years; got {text!r:.80}"
+                )
         if self.fit not in (None, DESCENT, ONE_PASS):
             raise InvalidValueError(f'fit is "{DESCENT}" or "{ONE_PASS}", got {self.fit!r:.80}')
         if self.rules is not None:
             require_range("rules", RULES.require(self.rules, "the settings"), RULES_8.version, RULES.version)
+
+    @property
+    def column_units(self) -> dict[str, str]:
+        """The unit of each column that has one; a modality's is named MODALITY.COLUMN."""
+        pairs = (text.partition("=") for text in self.measured_in or ())
+        return {column.strip(): unit.strip() for column, _, unit in pairs}
 
     @property
     def by_descent(self) -> bool:
@@ -66,7 +79,8 @@ class RiskDecisions(Settings):
     def document(self) -> dict[str, Any]:
         """Return the JSON object; earlier releases refuse `fit` and `rules`, so these may be missing."""
         fit = DESCENT if self.by_descent else None
-        return without_unset(Settings.document(self) | {"fit": fit}, ("fit", "rules", "stated_cases"))
+        optional = ("fit", "rules", "stated_cases", "measured_in")
+        return without_unset(Settings.document(self) | {"fit": fit}, optional)
 
     def settled(self, founded: FederationConfig | None) -> Self:
         """Return a founder's decisions with the `fit` and `rules` of its federation, or else the newest."""

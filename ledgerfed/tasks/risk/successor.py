@@ -57,9 +57,18 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
         if name not in modalities and not (name == ATTRIBUTES and own is not None)
     }
     fit = request.options.get("fit", _fit(earlier))
+    units = tuple(dict.fromkeys([*(earlier.measured_in or ()), *request.options.get("measured_in", ())]))
+    decisions = replace(
+        earlier,
+        target=source.target or earlier.target,
+        basis=None,
+        fit=fit,
+        rules=None,
+        measured_in=units or None,
+    )
     founder = replace(
         asked,
-        decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=fit, rules=None),
+        decisions=decisions,
         modalities=modalities | added,
         plan=_plan(
             basis, request.options, lacks_regime=any(modalities[p.modality].kept for p in basis.points)

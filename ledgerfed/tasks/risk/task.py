@@ -96,7 +96,8 @@ class RiskPrediction(Task):
             fit = f"Newton steps, each update from {basis.min_events} events of {basis.min_units} patients"
         else:
             fit = "by descent" if settings.by_descent else "in one pass"
-        return successor.basis_in_words(basis) | {"fit": fit}
+        units = "; ".join(f"{column} in {unit}" for column, unit in settings.column_units.items())
+        return successor.basis_in_words(basis) | ({"measured in": units} if units else {}) | {"fit": fit}
 
     def from_proposers_data(self, settings: RiskDecisions) -> str:
         units = "coarse ranges" if settings.require_basis().has_ranges else "rounded centres and scales"
@@ -150,6 +151,9 @@ class RiskPrediction(Task):
 
     def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
         return data_use.wanted_columns(read_risk_basis(config.basis))
+
+    def with_units(self, wanted: Sequence[WantedColumn], settings: RiskDecisions) -> tuple[WantedColumn, ...]:
+        return data_use.with_units(wanted, settings.column_units, settings.require_basis())
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         return data_use.patients(site, read_risk_basis(config.basis))

@@ -5,9 +5,12 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
+from ledgerfed.audit.model_validations import validated_model
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
@@ -17,7 +20,8 @@ from ledgerfed.node.runtime.progress import CallbackReporter, NodeEvent, Reporte
 from ledgerfed.node.runtime.storage.directory import own_signer
 from ledgerfed.node.runtime.studies.answering import Contribution, rules_to_sign
 from ledgerfed.node.runtime.studies.disclosing import may_load
-from ledgerfed.node.runtime.task import task_for
+from ledgerfed.node.runtime.task import task_for, task_named
+from ledgerfed.protocol.certified_model import CertifiedModel
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +46,24 @@ def wanted_by(record: StudyRecord, named: str | None = None) -> tuple[WantedColu
     if not may_load(record, named):
         return ()
     config = planned_configuration(record.proposal)
-    return task_for(config).wanted_columns(config)
+    task = task_for(config)
+    wanted = task.with_units(task.wanted_columns(config), settings_of(record.proposal))
+    model = validated_model(config)
+    return wanted if model is None else with_units_of_training(record.folder, model, wanted)
+
+
+def with_units_of_training(
+    directory: Path, model: CertifiedModel, wanted: Sequence[WantedColumn]
+) -> tuple[WantedColumn, ...]:
+    """Return a validation's columns with the units that the proposal of its model's study names."""
+    for training in StudyBook(directory).read().values():
+        if (
+            training.start is not None
+            and training.federation == model.federation
+            and may_load(training, None)
+        ):
+            return task_named(training.proposal.task).with_units(wanted, settings_of(training.proposal))
+    return tuple(wanted)
 
 
 def check_table(record: StudyRecord, brought: Contribution, tell: Reporter) -> TableCheck | None:
