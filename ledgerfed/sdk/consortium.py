@@ -112,8 +112,8 @@ class ConsortiumStudy:
         """Take part with these files, as in `join`. Again, also after the start, it corrects where they are.
 
         `data` may name a data set, whose codebook maps it but for what is `mapped`, and keeps that.
-        The `ethics` reference goes into
-        the site's record. With `checked` of a `review`, it takes only the rows and the mapping of that.
+        The `ethics` reference goes into the site's record. With `checked` of a `review`, it takes only the
+        rows and the mapping of that.
         Raises:
             ConflictError: the study takes no approval, the site's policy is against it, or the data have
                 changed since they were `checked`.

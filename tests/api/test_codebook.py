@@ -323,12 +323,12 @@ def test_a_unit_without_its_column_is_refused(office):
 
 @pytest.mark.ci
 def test_a_validation_has_the_units_of_its_models_study(office):
-    office.write(followed())
+    office.write(followed().rename(columns={"DEAD": "y"}))
     site = lf.consortium(office.sites.home("south"))
-    site.propose("study", office.table, purpose="Why", task="risk", target="DEAD", measured_in=["BP=mmHg"])
+    site.propose("study", office.table, purpose="Why", task="risk", measured_in=["BP=mmHg"])
     office.sites.share()
     for partner in (HERE, "east", "west"):
-        office.sites.approve(partner, "study", office.table, "--target", "DEAD")
+        office.sites.approve(partner, "study", office.table)
     office.sites.share()
     office.sites.start_on_paper("south", "study")
     model = SimpleNamespace(federation=office.sites.record("south", "study").federation)

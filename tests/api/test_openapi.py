@@ -9,7 +9,15 @@ from pathlib import Path
 import pytest
 import write_api_examples
 from fastapi import routing
-from ledgerfed_api import draft_schemas, result_schemas, risk_schemas, schemas, site_schemas, study_schemas
+from ledgerfed_api import (
+    codebook_schemas,
+    draft_schemas,
+    result_schemas,
+    risk_schemas,
+    schemas,
+    site_schemas,
+    study_schemas,
+)
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
@@ -71,10 +79,11 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
                 | vars(history)
                 | vars(site_schemas)
                 | vars(draft_schemas)
+                | vars(codebook_schemas)
             )[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 65
+    assert checked == 73
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:
