@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
 from ledgerfed.membership.naming_consent import WHAT_NAMING_OPENS
 from ledgerfed_api.codebook_schemas import EXAMPLES as CODEBOOK_EXAMPLES
@@ -110,6 +110,11 @@ class ValidationPlan(BaseModel):
     mapping: Mapped = None
     by: Name | None = Field(None, description="Subgroups: a column with its levels, as in sex=F,M")
     against: Name | None = Field(None, description="An existing score with its range, as in nihss=0..42")
+    columns: dict[Name, dict[Literal["levels", "range"], list[JsonValue]]] = Field(
+        {},
+        max_length=20,
+        description="The levels or the range of `by` and `against`, if these only name a column",
+    )
     thresholds: list[float] | None = Field(None, max_length=100, description="Of the decision curve")
     invite: Names = Field([], description="Default: all members")
     least: Least = None

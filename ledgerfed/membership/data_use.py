@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from ledgerfed.display.wording import compose, join
 from ledgerfed.protocol.encoding import Encoding
 
 _HOLDS: Final = {
@@ -29,7 +30,11 @@ class Read:
     columns: tuple[str, ...] = ()
 
     def __str__(self) -> str:
-        return f"{self.source}: {', '.join(self.columns)}" if self.columns else self.source
+        return str(self.in_words())
+
+    def in_words(self) -> str:
+        """Return the source with its columns; a page has the labels of those that are a `Wording`."""
+        return compose("{}: {}", self.source, join(", ", self.columns)) if self.columns else self.source
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

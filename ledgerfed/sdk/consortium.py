@@ -37,7 +37,7 @@ from ledgerfed.node.runtime.studies.overview import (
 )
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.protocol.charter import Stance
-from ledgerfed.sdk.data_keywords import Mapped, with_data_set
+from ledgerfed.sdk.data_keywords import Mapped, find_data_set, with_data_set, with_times
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.keywords import ApproveKeywords, OfPropose, Place
 from ledgerfed.sdk.review import Review, count_columns, review_approval, review_proposal
@@ -378,8 +378,10 @@ class Consortium:
         with file_errors(), acting(ethics=ethics, checked=checked), as_checked(checked):
             place, named = with_data_set(self.directory, table, given, mapped)
             made = propose(self.directory, name, place, purpose, named, self._tell, checked=checked)
-            if mapped:
-                self.datasets[str(table)].remember(mapped, self._study(made.name).wanted())
+            if (data := find_data_set(self.directory, table, mapped)) is not None:
+                chosen, _ = with_times(data, None, mapped, given)
+                if chosen:
+                    data.remember(chosen, self._study(made.name).wanted())
         for line in made.notes:
             self._tell("note", line)
         return self._study(made.name)

@@ -62,7 +62,7 @@ def keywords_for_study(
     """
     if mapped is None and given.get("mapping"):
         return _merge(data.keywords((), modalities), given)
-    mapped, given = _with_times(data, wanted, mapped, given)
+    mapped, given = with_times(data, wanted, mapped, given)
     mapping = data.mapper().map_columns(wanted, mapped)
     if all(column.table == STATISTICS for column in wanted):
         return _merge(data.keywords(mapping, modalities), given)
@@ -82,14 +82,14 @@ def with_data_set(
     mapper = data.mapper()
     if task != RISK:
         return _merge(data.keywords(mapper.map_columns(wanted, mapped), None), given)
-    mapped, given = _with_times(data, None, mapped, given)
+    mapped, given = with_times(data, None, mapped, given)
     mapping = mapper.map_other_columns(mapper.map_columns(wanted, mapped), target=given["target"] or "y")
     if not given.get("measured_in") and client_of(given).client is None:
         given = {**given, "measured_in": _new_units(data, mapping, wanted, given)}
     return _with_ids(data, mapping, None, given)
 
 
-def _with_times(
+def with_times(
     data: SiteData, wanted: Sequence[WantedColumn] | None, mapped: Mapped, given: Mapping[str, Any]
 ) -> tuple[Mapped, Mapping[str, Any]]:
     """Return mapping and keywords with a `time` of numbers as the column TIMES, so that it gets its unit.

@@ -297,6 +297,7 @@ def test_a_risk_study_names_its_units_and_a_partner_converts_times_and_predictor
     keywords = {"target": "dead", "time": "follow_up", "horizon": "180", "purpose": "Why", "task": "risk"}
     proposer.propose("study", "t", predictors=["sbp"], **keywords)
     assert proposer.studies["study"].show().settings["measured in"] == "ds in days; sbp in mmHg"
+    assert "ds" in {count.name for count in proposer.studies["study"].counts("t")}
     proposer.propose("next", "t", predecessor="study", time="follow_up", purpose="Why")
     assert proposer.studies["next"].wanted() == proposer.studies["study"].wanted()
     office.sites.share()

@@ -14,6 +14,10 @@ from support.harness.chromium import visiting
 from support.harness.crawling import Page, crawl
 from support.harness.waiting import PATIENCE, until
 
+from ledgerfed.display.wording import plain_of
+from ledgerfed.sdk.toml_text import toml_text
+from ledgerfed.tasks.statistics.data_use import data_use
+from ledgerfed.tasks.statistics.init import drafted_plan
 from ledgerfed.transport.web_server import listen, web_server
 
 OF_A_TERMINAL = {
@@ -92,7 +96,7 @@ def test_the_words_of_a_terminal_are_recognised(words):
 @pytest.mark.parametrize(
     ("role", "node_runs"),
     [
-        ("researcher", True),
+        pytest.param("researcher", True, marks=[pytest.mark.slow, pytest.mark.ci]),
         pytest.param("reader", False, marks=[pytest.mark.slow, pytest.mark.ci]),
         pytest.param("reader", True, marks=pytest.mark.slow),
         pytest.param("researcher", False, marks=pytest.mark.slow),
@@ -145,6 +149,23 @@ def test_the_five_lines_and_the_settings_say_what_a_key_does(app):
     assert "only counts below 2 are redacted (its limit is 2, not 5)" in text
     assert "counts are redacted below 2 counts are rounded to 2" in text
     assert "predictor arm control, treated" in read(app, "researcher", "/studies/heart").text
+
+
+def test_a_plans_labels_stand_for_its_names_and_formulas_in_the_five_lines():
+    columns = {
+        "sbp": {"range": [50, 250], "label": "Blood pressure"},
+        "dead": {"levels": ["no", "yes"], "label": "Death"},
+    }
+    analysis = {
+        "name": "Logistic regression",
+        "kind": "glm",
+        "family": "binomial",
+        "formula": "dead ~ np.log(sbp)",
+    }
+    use = data_use(drafted_plan(toml_text({"columns": columns, "analysis": [analysis]}), None, {}))
+    assert use.results[0] == "Logistic regression: binomial regression dead ~ np.log(sbp)"
+    assert plain_of(use.results[0]) == "logistic regression of Death on Blood pressure"
+    assert plain_of(use.reads[0].in_words()).endswith(": Blood pressure, Death")
 
 
 def test_results_have_the_labels_and_units_of_the_codebook(app):

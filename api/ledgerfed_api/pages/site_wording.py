@@ -31,7 +31,7 @@ _REMEDIES: Final = {
     kinds.QUORUM_MISSING: _ASK_THEM,
     kinds.MEMBERS_UNHEARD: "Ask your IT to check the connection, and those sites whether their nodes run.",
     kinds.RULES_MISSING: "It asks the other sites for them. If this notice stays, tell your IT.",
-    kinds.TERMS_CHANGED: "Your custodian decides whether to accept them, and your IT enters that.",
+    kinds.TERMS_CHANGED: "Your custodian decides whether to accept them.",
     kinds.POLICY_DAMAGED: "No study gets data until your IT has mended it.",
     kinds.MAIL_FAILS: "Ask your IT to check the mail server's settings; the node keeps trying.",
     kinds.TOO_FEW_UPDATES: _ASK_THEM,

@@ -5,6 +5,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 from fastapi import Request
@@ -47,6 +48,23 @@ def validation_context(request: Request, study: ListedStudy) -> dict[str, Any]:
             "name": free_name(consortium_home(folder), study.summary.name),
             "model": to_hex(fitted.model),
             "data_sets": [] if setup is None else sorted(setup.data),
+            **_listed_columns(consortium_home(folder), study.summary.name),
             "naming_offer": WHAT_NAMING_OPENS,
         }
     return context
+
+
+def _listed_columns(home: Path, study: str) -> dict[str, Any]:
+    """Return the data set with which the site has trained, and what its codebook offers for a validation."""
+    from ledgerfed.sdk.codebook.entries import ColumnKind
+    from ledgerfed.sdk.datasets import SiteData
+    from ledgerfed.sdk.drafting.earlier_study import data_set_used
+
+    data = SiteData.all(home).get(data_set_used(home, study))
+    codebook = None if data is None else data.codebook()
+    entries = codebook.listed() if codebook else ()
+    return {
+        "trained_with": data.name if data and codebook else "",
+        "groups": [entry for entry in entries if entry.kind is ColumnKind.CATEGORY],
+        "scores": [entry for entry in entries if entry.kind is ColumnKind.NUMBER],
+    }

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ledgerfed.audit.results.study_model import on_epsilon
-from ledgerfed.display.wording import Wording, compose
+from ledgerfed.display.labels import Label
+from ledgerfed.display.wording import Wording, compose, plain_of
 from ledgerfed.membership.data_use import DataUse, Read
 from ledgerfed.membership.naming_consent import NAMED, WHAT_NAMING_OPENS, can_name_sites
 from ledgerfed.membership.wanted_columns import WantedColumn
@@ -21,14 +22,14 @@ def data_use(plan: AnalysisPlan) -> DataUse:
     """Return the codebook's columns, and the analyses."""
     joins = "" if plan.has_flags else ", and with its visits to join a patient's rows"
     table = f"one table, in all its rows (and its ids, only for this site's own record of patients{joins})"
-    results = [*map(analysis_in_words, plan.analyses)]
+    labels = {variable.name: Label(title=variable.label or "") for variable in plan.variables}
+    results = [Wording(words, plain_of(words, labels)) for words in map(analysis_in_words, plan.analyses)]
+    read = [variable for variable in plan.variables if variable.expression is None]
     if can_name_sites(plan):
         option = Wording(f" (--option {NAMED}=true)")
         results.append(compose("only if this site consents{}: {}", option, WHAT_NAMING_OPENS))
     use = DataUse(
-        reads=(
-            Read(table, tuple(variable.name for variable in plan.variables if variable.expression is None)),
-        ),
+        reads=(Read(table, tuple(Wording(column.name, column.label or column.name) for column in read)),),
         results=tuple(results),
         how_often=(
             "one answer for each sum until the plan is complete, and then nothing more; a model takes a sum "

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Any, ClassVar, Final, Self
 
-from ledgerfed.display.wording import compose, join
+from ledgerfed.display.wording import Wording, compose, join, plain_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.sum_plan import SumSettings
 from ledgerfed.protocol.analysis_plan import (
@@ -16,6 +16,7 @@ from ledgerfed.protocol.analysis_plan import (
     AnalysisPlan,
     Curves,
     Describe,
+    Regression,
     Variable,
     read_plan,
     release_in_words,
@@ -31,6 +32,7 @@ from ledgerfed.protocol.plan_words import (
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.protocol.validation import Validation
 from ledgerfed.protocol.versions import RULES, RULES_8
+from ledgerfed.tasks.statistics.formula import parse
 
 _RULES: Final = "rules"
 _OF_ROWS: Final = ("id_col", "visit_col", "visit")
@@ -72,7 +74,10 @@ class StatisticsSettings(SumSettings):
 
 def analysis_in_words(analysis: Analysis) -> str:
     """Return an analysis with its name, in one line."""
-    return compose("{}: {}", analysis.name, _method_in_words(analysis))
+    method = _method_in_words(analysis)
+    named = compose("{}: {}", analysis.name, method)
+    repeats_name = plain_of(method).lower().startswith(f"{analysis.name.lower()} ")
+    return Wording(named, method) if repeats_name else named
 
 
 def _method_in_words(analysis: Analysis) -> str:
@@ -83,22 +88,37 @@ def _method_in_words(analysis: Analysis) -> str:
         what = compose("Table 1 of {}{}{}", columns, _grouped(analysis.by), counted)
     elif isinstance(analysis, Curves):
         kind = "Kaplan-Meier curves" if analysis.competing is None else "cumulative incidence"
-        what = f"{kind} of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
-        what = ", ".join([what, *curves_in_words(analysis)])
+        time, event = name_column(analysis.time), name_column(analysis.event)
+        what = compose("{} of {} with the event {}{}", kind, time, event, _grouped(analysis.by))
+        what = join(", ", [what, *curves_in_words(analysis)])
     elif isinstance(analysis, Validation):
         what = compose("validation of {}", validation_in_words(analysis))
         if analysis.trained is not None:
             what = compose("{}, training patients marked by {}", what, name_column(analysis.trained))
         what = compose("{}, net benefit at {}", what, ", ".join(map(_number, analysis.thresholds)))
     else:
-        kind = "Fine-Gray" if analysis.methods.competing else "Cox" if analysis.event else analysis.family
-        what = f"{kind} regression {analysis.formula}" + f" with the event {analysis.event}" * bool(
-            analysis.event
-        )
-        what = ", ".join([what, *methods_in_words(analysis), *tests_in_words(analysis)])
+        what = _regression_in_words(analysis)
+        if analysis.event:
+            what = compose("{} with the event {}", what, name_column(analysis.event))
+        what = join(", ", [what, *methods_in_words(analysis), *tests_in_words(analysis)])
     if not analysis.subset:
         return what
     return compose("{}; only rows with {}", what, " and ".join(map(_bracketed, analysis.subset)))
+
+
+def _regression_in_words(fit: Regression) -> str:
+    """Return a regression with its formula; a page names its columns, and has that among the settings."""
+    kind = "Fine-Gray" if fit.methods.competing else "Cox" if fit.event else fit.family
+    written = f"{kind} regression {fit.formula}"
+    try:
+        formula = parse(fit.formula)
+    except InvalidValueError:  # another member's plan, which must still be shown
+        return written
+    predictors = dict.fromkeys(factor.column for factor in formula.factors)
+    columns = join(", ", map(name_column, predictors)) if predictors else "no predictor"
+    plain_kind = {"binomial": "logistic", "gaussian": "linear", "poisson": "Poisson"}.get(kind, kind)
+    plain = compose("{} regression of {} on {}", plain_kind, name_column(formula.outcome.column), columns)
+    return Wording(written, plain)
 
 
 def _bracketed(condition: str) -> str:
@@ -157,7 +177,7 @@ def _without_rules(document: object) -> object:
 
 
 def _grouped(by: str | None) -> str:
-    return "" if by is None else f", by {by}"
+    return "" if by is None else compose(", by {}", name_column(by))
 
 
 def _values(variable: Variable) -> Iterator[str]:

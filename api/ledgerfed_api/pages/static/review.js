@@ -97,6 +97,9 @@ document.addEventListener("input", onEdit);
 document.addEventListener("change", event => {
   if (event.target.tagName === "SELECT") onEdit(event);
   if (event.target.matches("[data-column]")) showReading(event.target);
+  for (const part of event.target.form?.querySelectorAll("[data-if-chosen]") ?? []) { // only a chosen column's levels or range are sent
+    part.hidden = event.target.form.elements[part.dataset.ifChosen].value !== part.dataset.columnName;
+  }
 });
 
 // What a custodian has chosen outlasts a visit to the codebook. A level that has another name there is asked again.

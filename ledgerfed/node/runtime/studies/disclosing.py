@@ -118,7 +118,7 @@ class StudyDisclosure:
         differing = [tuple(note for note in size.notes if note not in first.notes) for size in others]
         notes = first.notes, *(lines or ("the same",) for lines in differing)
         found = (
-            Section("reads", "What is read at this site", tuple(map(str, self.reads))),
+            Section("reads", "What is read at this site", tuple(read.in_words() for read in self.reads)),
             Section("results", "What is computed", self.results),
             Section("leaves", "What leaves this site", self.leaves),
             Section("how_often", "How often", self.how_often),
@@ -157,7 +157,7 @@ class StudyDisclosure:
                 else f"{colluding}, who can take away all noise but this site's own"
             )
         answers = {
-            "What is read": "; ".join(map(str, self.reads)),
+            "What is read": join("; ", (read.in_words() for read in self.reads)),
             "What is computed": join("; ", self.results) or f"a model of the task {self.task}",
             "What leaves this site": _sentences(leaves, *self.traffic),
             "Who can see this site's own figures": _sentences(*exposed, sees),
