@@ -75,9 +75,10 @@ def odds_ratio_table(basis: RiskBasis, terms: Sequence[OddsRatio], notes: Iterab
         name="odds-ratios",
         heading="Odds ratios",
         title=compose(
-            "Odds ratios of {}{}, with 95 % intervals (certified model)",
+            "Odds ratios of {}{}{} (certified model)",
             predicted(basis),
             Wording(" for a rise by `per`"),
+            ", with 95 % intervals" if clearest else Wording(", with 95 % intervals"),
         ),
         notes=(
             *(note if isinstance(note, Grave) or note == NOISY else Routine(note) for note in notes),

@@ -23,7 +23,8 @@ class WantedColumn:
     """A column by the study's `name`, of the `table` under which column settings stand.
 
     `expects` says in words which values it may have. `levels` are a category's; other columns have a unit.
-    Pages call it by its `label`, if the study gives one.
+    Pages call it by its `label`, if the study gives one. `event` is the level of a risk study's outcome that
+    counts as 1, if the study names it.
     """
 
     table: str
@@ -31,6 +32,12 @@ class WantedColumn:
     expects: str = ""
     levels: tuple[str, ...] = ()
     label: str = field(default="", compare=False)
+    event: str = ""
+
+    @property
+    def is_event(self) -> bool:
+        """Whether it is the outcome of a risk study."""
+        return self.expects == AN_EVENT or bool(self.event)
 
     @property
     def unit(self) -> str:
@@ -51,7 +58,7 @@ class WantedColumn:
         """The values that a site's levels may be read as; none if it holds measurements."""
         if self.levels:
             return self.levels
-        is_binary = self.expects in (AN_EVENT, A_FLAG) or self.bounds == (0, 1)
+        is_binary = self.is_event or self.expects == A_FLAG or self.bounds == (0, 1)
         return ("0", "1") if is_binary else ()
 
 

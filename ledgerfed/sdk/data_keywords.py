@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import written_text
 from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.membership.studies.genesis import settings_of
@@ -165,6 +165,11 @@ def _with_ids(
     given: Mapping[str, Any],
 ) -> TableAndKeywords:
     """Return a risk study's keywords, with tables joined by the ids that are given, or the codebook's."""
+    if data.declared.query:
+        raise ConfigurationError(
+            f"the data set {data.name!r} is a query, and a risk study reads a database's table or view "
+            "`outcomes`; ask your IT to make the query that view, and to declare the data set without a query"
+        )
     mapper = data.mapper()
     if ids := given.get("series") or mapper.id_name(mapping):
         mapping = mapper.join_ids(mapping, ids)

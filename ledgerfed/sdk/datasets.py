@@ -46,6 +46,8 @@ if TYPE_CHECKING:
     from ledgerfed.sdk.codebook.mapper import Mapper
     from ledgerfed.sdk.codebook.suggestion import Suggestion
 
+CONFIRMATION: Final = "confirm the codebook"
+"""Its action in the site's record."""
 PREVIEW_ROWS: Final = 1000
 """So many rows of a query show the kinds of its columns."""
 
@@ -149,7 +151,7 @@ class SiteData:
 
         def confirm(before: Codebook) -> Codebook:
             with acting(**({"person": person} if person else {})):
-                note(self.home, "confirm the codebook", "", data=self.name, what=_digest(given))
+                note(self.home, CONFIRMATION, "", data=self.name, what=_digest(given))
             return confirm_entries(before, given, person or "the operator", int(time.time()))
 
         return update_codebook(self.home, self.name, confirm)

@@ -19,6 +19,7 @@ from ledgerfed.sdk.data_keywords import Mapped
 from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.drafts import ROLES_OF_COLUMNS, SavedDraft
 from ledgerfed.sdk.mappings import MappedColumn
+from ledgerfed.tasks.risk.data_use import with_event
 
 
 def drafted_columns(draft: SavedDraft, data: SiteData) -> tuple[WantedColumn, ...]:
@@ -28,7 +29,16 @@ def drafted_columns(draft: SavedDraft, data: SiteData) -> tuple[WantedColumn, ..
         return wanted
     if draft.predecessor is not None:
         return wanted_by(StudyBook(data.home).named(draft.predecessor))
-    return (WantedColumn(OUTCOMES, draft.settings["target"], AN_EVENT),) if draft.event else ()
+    if not draft.event:
+        return ()
+    outcome = WantedColumn(OUTCOMES, draft.settings["target"], AN_EVENT)
+    return with_event([outcome], _target_label(draft, data), draft.event)
+
+
+def _target_label(draft: SavedDraft, data: SiteData) -> str:
+    codebook, target = data.codebook(), draft.settings["target"]
+    titles = (entry.title for entry in (codebook.listed() if codebook else ()) if entry.name == target)
+    return next(titles, str(target)).replace("=", " ").strip() or str(target)
 
 
 def event_mapping(draft: SavedDraft, data: SiteData) -> tuple[MappedColumn, ...]:
@@ -58,6 +68,8 @@ def draft_keywords(draft: SavedDraft, data: SiteData) -> Iterator[dict[str, Any]
     """Yield a draft's `keywords`; forecasts read a table as it is written, so theirs name its headings."""
     codebook = data.codebook()
     with draft.keywords() as keywords:
+        if draft.event and draft.predecessor is None:
+            keywords["outcome_event"] = f"{_target_label(draft, data)}={draft.event}"
         if draft.task == FORECAST and codebook is not None:
             headings = {entry.name: entry.column for entry in codebook.of_table(OUTCOMES)}
             for role in keywords.keys() & {*ROLES_OF_COLUMNS}:

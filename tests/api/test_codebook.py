@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 from ledgerfed_api import readers
 from ledgerfed_api.readers import Role
-from support.federations.custodian_office import ARM, IN_WEEKS, PLAN, open_office, stays
+from support.federations.custodian_office import ARM, IN_WEEKS, PLAN, cases, open_office, stays
 from support.federations.served_studies import HERE
 
 import ledgerfed as lf
@@ -18,6 +18,7 @@ from ledgerfed.data.tables import sql
 from ledgerfed.membership.wanted_columns import WantedColumn
 from ledgerfed.node.runtime.studies.table_check import with_units_of_training
 from ledgerfed.sdk.codebook.labels import study_entries
+from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.store.site_record import check_record, entries
 
 LOS = {"name": "stay", "label": "Length of stay", "unit": "weeks"}
@@ -91,6 +92,7 @@ def test_a_corrected_codebook_corrects_the_next_mapping_and_no_approved_study(of
     office.be_asked()
     assert office.approve(mapping=[ARM | {"column": "GRP", "codes": {"1": "a", "2": "b"}}]).status_code == 200
     office.confirm(LOS={"unit": "days"}, GRP={"codes": {"1": "B1", "2": "A1"}})
+    assert "The study study still has the mapping from before" in office.page("/data")
     office.be_asked("again")
     assert "'GRP' has 'B1', 'A1'" in office.check("again")["problem"]
     assert (office.used(), office.used(column="arm")) == ([None, 7], [0, 1])
@@ -218,7 +220,7 @@ def test_a_plan_that_a_program_proposes_is_mapped_by_the_codebook(office):
     labelled = study_entries(office.home, "study")
     assert (labelled["stay"].label, labelled["stay"].unit, labelled["arm"].levels) == (
         LOS["label"],
-        "",
+        "days",
         ("b", "a"),
     )
 
@@ -248,6 +250,8 @@ def test_a_risk_draft_is_read_with_the_codebooks_names_levels_event_and_ids(offi
     assert (counts.keys(), counts["status"]["levels"]) == ({"status", "age", "pain"}, {"1": 60, "0": 130})
     assert counts["pain"]["levels"] == {"other": 100, "typical": 50, "atypical, mild": 50}
     assert office.propose(digest, checked=check["checked"]).status_code == 200
+    assert "1 if status is 'dead', else 0" in office.page()
+    assert study_entries(office.home, "study")["status"].label == "status: dead"
 
 
 @pytest.mark.ci
@@ -335,3 +339,47 @@ def test_a_validation_has_the_units_of_its_models_study(office):
     model = SimpleNamespace(federation=office.sites.record("south", "study").federation)
     (pressure,) = with_units_of_training(site.directory, model, [WantedColumn("outcomes", "BP")])
     assert pressure.unit == "mmHg"
+
+
+def ask_for_event(office, name, event):
+    cases().to_csv(theirs := office.sites.root / "theirs.csv", index=False)
+    lf.consortium(office.sites.home("south")).propose(
+        name, theirs, purpose="Why", task="risk", outcome_event=event
+    )
+    office.sites.share()
+
+
+@pytest.mark.ci
+def test_an_earlier_studys_event_is_not_taken_for_the_opposite_one(office):
+    office.write(coded_cases())
+    office.confirm(
+        **CASES | {"STATUS": {"label": "Lebt", "codes": {"1": "nein", "2": "ja"}, "missing": ["9"]}}
+    )
+    ask_for_event(office, "deaths", "Status=dead")
+    outcome = {"table": "outcomes", "name": "y", "column": "STATUS"}
+    assert "'STATUS' has 'nein', 'ja'" in office.check("deaths", mapping=[outcome])["problem"]
+    assert office.approve("deaths", mapping=[outcome | {"codes": {"1": "1", "2": "0"}}]).status_code == 200
+    assert study_entries(office.home, "deaths")["y"].label == "Status: dead"
+    ask_for_event(office, "survivors", "Status=alive")
+    assert "1 if Status is 'alive', else 0" in office.check("survivors")["problem"]
+    ask_for_event(office, "again", "Status=dead")
+    assert office.check("again")["columns"][0]["levels"] == {"1": 60, "0": 130}
+
+
+@pytest.mark.ci
+def test_a_column_that_was_signed_for_statistics_is_found_for_risks(office):
+    office.write(followed())
+    office.confirm(BP={"label": "Pressure"}, DEAD={"name": "y"})
+    columns = {"stay": {"range": [0, 300], "label": "Pressure"}}
+    plan = toml_text(
+        {"columns": columns, "analysis": [{"name": "t", "kind": "describe", "columns": ["stay"]}]}
+    )
+    office.be_asked(plan=plan)
+    assert office.approve(mapping=[IN_WEEKS | {"column": "BP"}]).status_code == 200
+    mapped = lf.consortium(office.home).datasets["file"].remembered([WantedColumn("outcomes", "stay")])
+    assert [(entry.table, entry.column) for entry in mapped] == [("outcomes", "BP")]
+
+
+def test_a_query_is_refused_for_a_risk_study_with_its_remedy(office):
+    office.be_asked(task="risk")
+    assert "make the query that view" in office.check(data="database")["problem"]

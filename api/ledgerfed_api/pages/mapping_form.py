@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from ledgerfed.data.modalities.column_settings import ColumnSetting
-from ledgerfed.membership.wanted_columns import A_FLAG, AN_EVENT, WantedColumn
+from ledgerfed.membership.wanted_columns import A_FLAG, WantedColumn
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import ColumnKind, Entry
 from ledgerfed.sdk.codebook.mapper import distinct_columns
@@ -62,7 +62,7 @@ def mapping_rows(
             mapper.match(column, chosen),
             {entry.column: describe_entry(entry) for entry in entries},
         )
-        if column.table != STATISTICS and column.expects != AN_EVENT and column.name not in choices:
+        if column.table != STATISTICS and not column.is_event and column.name not in choices:
             choices[column.name] = "Not in this codebook"  # a channel of recordings, or what the site lacks
             if not entries:
                 match = Match(mapped=MappedColumn(table=column.table, name=column.name, column=column.name))
@@ -90,8 +90,11 @@ def describe_entry(entry: Entry) -> str:
 
 
 def _level_choices(entry: Entry, wanted: WantedColumn) -> dict[str, dict[str, str]]:
-    words = {AN_EVENT: {"0": "no event", "1": "the event"}, A_FLAG: {"0": "no", "1": "yes"}}
-    labels = words.get(wanted.expects, {level: level for level in wanted.choices})
+    labels = {level: level for level in wanted.choices}
+    if wanted.is_event:
+        labels = {"0": "no event", "1": f"the event: {wanted.event}" if wanted.event else "the event"}
+    elif wanted.expects == A_FLAG:
+        labels = {"0": "no", "1": "yes"}
     choices = {}
     for code, level in entry.codes.items():
         may_stay = wanted.table != STATISTICS and wanted.levels and level not in labels

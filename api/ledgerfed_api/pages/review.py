@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from urllib.parse import quote
 
 from fastapi import Request
@@ -17,15 +18,16 @@ from ledgerfed.membership.studies.record import Stage, StudyRecord
 from ledgerfed.membership.wanted_columns import TIMES, WantedColumn
 from ledgerfed.node.runtime.studies.disclosing import naming_offer
 from ledgerfed.node.runtime.studies.exposure import Exposures
-from ledgerfed.node.runtime.studies.overview import Part, StudySummary
+from ledgerfed.node.runtime.studies.overview import Part, StudySummary, study_overview
 from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.node.runtime.studies.validations import training_study
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.sdk.codebook.entries import OUTCOMES
-from ledgerfed.sdk.datasets import SiteData
+from ledgerfed.sdk.datasets import CONFIRMATION, SiteData
 from ledgerfed.sdk.draft_data import drafted_columns, event_mapping
 from ledgerfed.sdk.drafts import TASKS, SavedDraft
+from ledgerfed.store.site_record import entries
 from ledgerfed_api.pages.mapping_form import MappingRow, describe_entry, mapping_rows
 from ledgerfed_api.site_desk import SiteDesk
 
@@ -97,6 +99,19 @@ def draft_review(site: SiteDesk, draft: SavedDraft) -> ReviewForm:
 def may_approve_anew(study: StudySummary) -> bool:
     """Return whether a custodian can still replace the data of the site's approval."""
     return study.part is Part.APPROVED and study.state == Stage.PROPOSED and study.task in TASKS
+
+
+def approved_before_confirmation(home: Path) -> dict[str, str]:
+    """Return the data set of each study that can be approved anew, and whose codebook has changed since."""
+    outdated, signed_with = dict[str, str](), dict[str, str]()
+    for entry in entries(home):
+        if "rows" in entry:
+            signed_with[entry["study"]] = entry.get("data", "")
+            outdated.pop(entry["study"], None)
+        elif entry["action"] == CONFIRMATION:
+            outdated |= {study: data for study, data in signed_with.items() if data == entry.get("data")}
+    waiting = {study.name for study in study_overview(home) if may_approve_anew(study)} if outdated else set()
+    return {study: data for study, data in outdated.items() if study in waiting}
 
 
 def approval_review(request: Request, study: StudySummary, record: StudyRecord) -> ReviewForm | None:

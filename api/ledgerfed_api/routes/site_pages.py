@@ -11,6 +11,7 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse, Response
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed_api.access import person_of
 from ledgerfed_api.pages.frame import frame_of
 from ledgerfed_api.pages.rendering import PageRoute, rendered
 from ledgerfed_api.paging import PageAsked
@@ -27,12 +28,16 @@ Chosen = Annotated[str, Query(max_length=200, description="A name that the page 
 @router.get("/data", summary="Page: the data sets")
 def show_data(request: Request, data: Chosen = "") -> Response:
     """For researchers: the site's data sets, and what the codebook of one lists."""
+    from ledgerfed_api.pages.review import approved_before_confirmation
+
     require_role(request, Role.RESEARCHER)
     site = site_desk(request)
     if data:
         site.data(data)
     codebooks = {name: data_set.codebook() for name, data_set in site.site.datasets.items()}
-    return site_page(request, "data.html", {"sets": data_sets(site), "chosen": data, "codebooks": codebooks})
+    context = {"sets": data_sets(site), "chosen": data, "codebooks": codebooks}
+    approved = approved_before_confirmation(site.home) if person_of(request).may_sign else {}
+    return site_page(request, "data.html", context | {"approved_earlier": approved})
 
 
 @router.get("/data/{name}/codebook", summary="Page: confirm a codebook")

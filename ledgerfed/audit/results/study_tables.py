@@ -30,7 +30,7 @@ from ledgerfed.audit.results.validation.groups import is_subgroup
 from ledgerfed.audit.results.validation.text import subgroup_grid
 from ledgerfed.audit.results.value import Curve, Estimate, Figure, ForestPlot, LineChart, Table
 from ledgerfed.display.numbers import readable
-from ledgerfed.display.wording import column_name, compose
+from ledgerfed.display.wording import Wording, column_name, compose
 from ledgerfed.protocol.analysis_plan import Curves, Regression
 from ledgerfed.protocol.validation import Validation
 
@@ -38,8 +38,9 @@ _ON_CURVES = (
     "Survival at the ends of the time bins, joined by lines, with pointwise 95 % intervals (log-log)."
 )
 _ON_STEPS = "Estimates at the ends of the time bins, with pointwise 95 % intervals (log-log)."
-_ON_ESTIMATES = (
-    "Estimates with 95 % intervals: for one unit of a number, and against the first level of a category."
+_ON_ESTIMATES = Wording(
+    "Estimates with 95 % intervals: for one unit of a number, and against the first level of a category.",
+    "Estimates with 95 % intervals: for one unit of a number, and against a category's reference level.",
 )
 
 

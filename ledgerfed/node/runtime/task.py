@@ -151,8 +151,8 @@ class Task(TaskSettings):
         del config
         return ()
 
-    def with_units(self, wanted: Sequence[WantedColumn], settings: Any) -> tuple[WantedColumn, ...]:
-        """Return the `wanted_columns` with the units that only a proposal's settings name."""
+    def describe_columns(self, wanted: Sequence[WantedColumn], settings: Any) -> tuple[WantedColumn, ...]:
+        """Return the `wanted_columns` with the units and the event that only a proposal's settings name."""
         del settings
         return tuple(wanted)
 

@@ -8,7 +8,10 @@ from __future__ import annotations
 from dataclasses import replace
 from pathlib import Path
 
+from ledgerfed.data.modalities.column_settings import ColumnSetting
 from ledgerfed.data.modalities.source import plain
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.node.runtime.studies.table_check import wanted_by
 from ledgerfed.sdk.codebook.entries import Entry, own_table
 from ledgerfed.sdk.datasets import SiteData, settings_of_signature
 from ledgerfed.store import site_record
@@ -17,8 +20,10 @@ from ledgerfed.store import site_record
 def study_entries(home: Path, study: str) -> dict[str, Entry]:
     """Return the listed entries of the data set that a study was last signed with, by the study's names.
 
-    An entry whose numbers were converted has no unit, and one whose values were recoded has the study's
-    levels. Without a confirmed codebook there is none. A LedgerFedError: a file of the site's is damaged.
+    An entry has the study's unit, or none if it was converted to one that the study does not name. Recoded
+    values have the study's levels. A recoded outcome is labelled by the study's event, since this site's
+    label may say the opposite. Without a confirmed codebook there is no entry. A LedgerFedError: a file of
+    the site's is damaged.
     """
     signatures = [line for line in site_record.entries(home) if line.get("study") == study and "rows" in line]
     data = SiteData.all(home).get(signatures[-1].get("data", "")) if signatures else None
@@ -43,4 +48,14 @@ def study_entries(home: Path, study: str) -> dict[str, Entry]:
             unit="" if setting.converts else entry.unit,
             codes={code: level for code, level in codes.items() if level},
         )
+    records = [record for record in StudyBook(home).read().values() if record.name == study]
+    for wanted in wanted_by(records[0]) if records else ():
+        if (named := entries.get(wanted.name)) is None or named.table != own_table(wanted.table):
+            continue
+        if wanted.unit:
+            entries[wanted.name] = replace(named, unit=wanted.unit)
+        elif wanted.event:
+            entries[wanted.name] = replace(named, label=f"{wanted.label}: {wanted.event}")
+        elif wanted.is_event and signed.get((named.table, plain(named.column)), ColumnSetting()).values:
+            entries[wanted.name] = replace(named, label="")
     return entries

@@ -124,7 +124,8 @@ class Mapper:
 
     def _alias_for(self, codebook: Codebook, wanted: WantedColumn, chosen: MappedColumn) -> Alias | None:
         declared = self._settings(wanted.table)
-        signed, usual = (match_column(codebook, wanted, declared, given) for given in (chosen, None))
+        signed = match_column(codebook, wanted, declared, chosen)
+        usual = match_column(codebook, replace(wanted, label=""), declared)  # a later study may have no label
         if signed is None or signed.entry is None or (usual is not None and usual.mapped == signed.mapped):
             return None
         codes = {

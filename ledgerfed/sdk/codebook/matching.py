@@ -4,7 +4,8 @@ Rules:
 1. The column is the one that was last signed under the study's name; else the one with that name, label or
    heading. Of a codebook that is not confirmed, only what was signed counts.
 2. A level is read as the study's level of the same spelling, or that says yes or no alike. A code is never
-   held against the study's levels: another site's 1 may be this site's 2.
+   held against the study's levels: another site's 1 may be this site's 2. A risk study's event is the level
+   that it names.
 3. A number is converted from its entry's unit to the study's, in place of any conversion of IT's. A study's
    column without a unit has the one in which its name ends.
 4. What a custodian chooses, or has signed before, goes before rules 2 and 3. A factor that contradicts the
@@ -24,6 +25,7 @@ from typing import Final
 from ledgerfed.data.modalities.column_settings import ColumnSetting, ColumnSettings
 from ledgerfed.data.modalities.labels import listed
 from ledgerfed.data.modalities.source import plain
+from ledgerfed.data.tables.answers import answers_of
 from ledgerfed.membership.wanted_columns import IDS, WantedColumn
 from ledgerfed.sdk.codebook.aliases import Alias
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
@@ -74,9 +76,9 @@ def match_column(
     if entry is None:
         return Match(mapped=chosen) if chosen else None
     mapped = chosen or MappedColumn(table=wanted.table, name=wanted.name, column=entry.column)
-    signed = _signed_mapping(entry, wanted)
+    signed = _signed_mapping(entry, wanted, in_any_task=True)
     if signed is not None and not mapped.codes and not mapped.converts:
-        mapped = replace(signed, missing=(*signed.missing, *mapped.missing))
+        mapped = replace(signed, table=wanted.table, missing=(*signed.missing, *mapped.missing))
     mapped = with_missing_codes(mapped, entry)
     if entry.kind is ColumnKind.CATEGORY and wanted.choices:
         return _match_levels(entry, wanted, mapped)
@@ -108,14 +110,15 @@ def _match_signed(entries: tuple[Entry, ...], wanted: WantedColumn) -> Match | N
     return None
 
 
-def _aliases_named(entry: Entry, wanted: WantedColumn) -> list[Alias]:
-    """Return an entry's aliases of the study's name, newest first."""
-    return [alias for alias in reversed(entry.aliases) if alias.is_named_as(wanted)]
+def _aliases_named(entry: Entry, wanted: WantedColumn, *, in_any_task: bool = False) -> list[Alias]:
+    """Return an entry's aliases of the study's name, newest first; each task has its name for the table."""
+    named = (alias for alias in reversed(entry.aliases) if alias.mapped.name == wanted.name)
+    return [alias for alias in named if in_any_task or alias.mapped.table == wanted.table]
 
 
-def _signed_mapping(entry: Entry, wanted: WantedColumn) -> MappedColumn | None:
-    holding = (alias for alias in _aliases_named(entry, wanted) if alias.other_use(wanted) is None)
-    return next((alias.mapped for alias in holding), None)
+def _signed_mapping(entry: Entry, wanted: WantedColumn, *, in_any_task: bool = False) -> MappedColumn | None:
+    aliases = _aliases_named(entry, wanted, in_any_task=in_any_task)
+    return next((alias.mapped for alias in aliases if alias.other_use(wanted) is None), None)
 
 
 def _find_entry(entries: tuple[Entry, ...], wanted: WantedColumn, settings: ColumnSettings) -> Entry | None:
@@ -123,6 +126,7 @@ def _find_entry(entries: tuple[Entry, ...], wanted: WantedColumn, settings: Colu
     name, renamed = plain(wanted.name), {column: setting.name for column, setting in settings.items()}
     ways = (
         [entry for entry in entries if _aliases_named(entry, wanted)],
+        [entry for entry in entries if _aliases_named(entry, wanted, in_any_task=True)],
         [entry for entry in entries if entry.name == wanted.name],
         [entry for entry in entries if plain(entry.name) == name],
         [entry for entry in entries if plain(renamed.get(entry.column) or entry.column) == name],
@@ -147,6 +151,12 @@ def _match_levels(entry: Entry, wanted: WantedColumn, mapped: MappedColumn) -> M
 
 def _same_levels(entry: Entry, wanted: WantedColumn) -> Mapping[str, str]:
     """Return the study's level for each code whose level is certain to be it (rule 2)."""
+    if wanted.event:
+        answer = answers_of([wanted.event]).get(wanted.event, nan)
+        place = level_of(wanted.event, entry.levels, answer=answer)
+        if place is None or are_numbers(entry.levels):
+            return {}
+        return {code: str(int(level == entry.levels[place])) for code, level in entry.codes.items()}
     answers = meanings(entry.levels)
     if not {0, 1} <= {*answers.values()}:  # a lone F may be a sex
         answers = {}

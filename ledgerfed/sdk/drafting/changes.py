@@ -7,14 +7,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import pairwise
+from math import isnan
 from typing import Final
 
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind
+from ledgerfed.sdk.codebook.units import Conversion, find_conversion
 from ledgerfed.sdk.drafting.answers import number_text, read_number
-from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, Derivation, PlanChoices
+from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, Derivation, PlanChoices, Term
 from ledgerfed.sdk.drafting.columns import Columns, find_column, offered_columns, plan_label, unused_name
 from ledgerfed.sdk.drafts import FieldError
+from ledgerfed.tasks.statistics.expressions import columns_in
 from ledgerfed.tasks.statistics.formula import spelled_column
+from ledgerfed.tasks.statistics.levels import number_of
 
 _PLACE: Final = ("plan", "derivation")
 MOST_CUTS: Final = 7
@@ -67,7 +71,58 @@ def _take_from_codebook(plan: PlanChoices, name: str, codebook: Codebook | None)
     before, after = offered_columns(codebook, plan.defined).get(name), offered_columns(codebook).get(name)
     has_other_unit = before is not None and after is not None and before.unit not in ("", after.unit)
     columns = {own: chosen for own, chosen in plan.columns.items() if own != name or not has_other_unit}
-    return replace(plan, defined=defined, columns=columns)
+    plan = replace(plan, defined=defined, columns=columns)
+    if before is None or after is None or not has_other_unit:
+        return plan
+    return _convert_numbers(plan, before, find_conversion(before.unit, after.unit))
+
+
+def _convert_numbers(plan: PlanChoices, column: Column, conversion: Conversion | None) -> PlanChoices:
+    """Return the choices with a column's thresholds, knots and times in its new unit, or empty if not known.
+
+    FieldError: the plan uses the column in a way that the lists cannot change.
+    """
+    conditions = [*plan.subset, *(condition for analysis in plan.analyses for condition in analysis.subset)]
+    expressions = [part.expression for part in (*plan.defined, *conditions) if part.expression]
+    fixed = [name for expression in expressions for name in columns_in(expression)]
+    fixed += [name for analysis in plan.analyses if analysis.kept for name in analysis.kept.columns]
+    if column.name in fixed:
+        raise FieldError(
+            f"“{column.title}” is part of a derived column, condition or analysis that has numbers in "
+            f"{column.unit}. Keep that unit: your site's values are converted to it.",
+            "action",
+        )
+
+    def convert(text: str) -> str:
+        if conversion is None or isnan(number := number_of(text)):
+            return ""
+        return number_text(float(f"{number * conversion.factor + conversion.offset:.6g}"))
+
+    def convert_subset(subset: tuple[Condition, ...]) -> tuple[Condition, ...]:
+        return tuple(
+            replace(part, value=convert(part.value)) if part.column == column.name else part
+            for part in subset
+        )
+
+    def convert_terms(terms: tuple[Term, ...]) -> tuple[Term, ...]:
+        return tuple(
+            replace(term, knots=tuple(map(convert, term.knots))) if term.column == column.name else term
+            for term in terms
+        )
+
+    analyses = []
+    for analysis in plan.analyses:
+        converted = replace(
+            analysis,
+            subset=convert_subset(analysis.subset),
+            predictors=convert_terms(analysis.predictors),
+            confounders=convert_terms(analysis.confounders),
+        )
+        if analysis.time == column.name:
+            times = tuple(filter(None, map(convert, analysis.times)))
+            converted = replace(converted, times=times, horizon=convert(analysis.horizon))
+        analyses.append(converted)
+    return replace(plan, analyses=tuple(analyses), subset=convert_subset(plan.subset))
 
 
 def _source(derivation: Derivation, key: str, columns: Columns) -> Column:

@@ -56,6 +56,15 @@ def wanted_columns(basis: RiskBasis) -> tuple[WantedColumn, ...]:
     return tuple(wanted)
 
 
+def with_event(wanted: Sequence[WantedColumn], label: str, level: str) -> tuple[WantedColumn, ...]:
+    """Return the columns with the outcome's `label`, and its `level` that is the event, if it has one."""
+    expects = f"1 if {label} is {level!r}, else 0"
+    return tuple(
+        replace(column, expects=expects, label=label, event=level) if level and column.is_event else column
+        for column in wanted
+    )
+
+
 def with_units(
     wanted: Sequence[WantedColumn], units: Mapping[str, str], basis: RiskBasis
 ) -> tuple[WantedColumn, ...]:

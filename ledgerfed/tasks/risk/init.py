@@ -73,6 +73,7 @@ def risk_founder(request: Request) -> Founder:
         members=request.members,
         privacy=privacy,
         fit=options.get("fit", ONE_PASS if has_own_sums else DESCENT) if has_plain_sums else None,
+        outcome_event=options.get("outcome_event") or None,
         measured_in=tuple(options.get("measured_in", ())) or None,
     )
     return request.founder(decisions, subject=f"{target} outcomes events", modalities=modalities, plan=plan)

@@ -18,7 +18,7 @@ from ledgerfed.membership.founder_file import (
 from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import RISK
-from ledgerfed.tasks.risk.options import OF_OPEN_UPDATES, ONE_PASS, ColumnUnits, HiddenFit, RiskPlan
+from ledgerfed.tasks.risk.options import OF_OPEN_UPDATES, ONE_PASS, ForPartners, HiddenFit, RiskPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 _TARGET: Final = "target = {}  # the column of outcomes, 0 or 1\n"
@@ -63,8 +63,9 @@ def cases_text(decisions: RiskDecisions, plan: RiskPlan) -> str:
 
 def _model_text(decisions: RiskDecisions, plan: RiskPlan, names: Sequence[str], on_units: str) -> str:
     units = on_units + setting_lines({"publish_units": plan.publish_units})
-    if decisions.measured_in:
-        units += declared_lines(ColumnUnits(decisions.measured_in), "measured_in")
+    told = ForPartners(decisions.outcome_event or "", decisions.measured_in or ())
+    if named := [name for name in field_names(ForPartners) if getattr(told, name)]:
+        units += declared_lines(told, *named)
     return _TARGET.format(spelled(decisions.target)) + declared_lines(plan, *names) + units
 
 

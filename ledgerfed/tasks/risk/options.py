@@ -65,9 +65,15 @@ class Predictors:
 
 
 @dataclass(frozen=True, slots=True)
-class ColumnUnits:
-    """What partners are told of the numbers; no model depends on it."""
+class ForPartners:
+    """What partners are told of the columns; no model depends on it."""
 
+    outcome_event: str = setting(
+        "",
+        "What an outcome of 1 stands for, such as Status=dead. Partners map their levels to it.",
+        scope=Scope.FOUNDING,
+        metavar="LABEL=LEVEL",
+    )
     measured_in: tuple[str, ...] = setting(
         (),
         "A column's unit, such as age=years, labs.creatinine=mg/dL, or ds=days for times. Partners' "
@@ -115,4 +121,4 @@ def refuse_open_limits(chosen: Collection[str]) -> None:
         raise ConfigurationError(f"{flag} concerns open updates; with secure aggregation, leave it out")
 
 
-GROUPS: Final = (Predictors, RiskPlan, HiddenFit, ColumnUnits)
+GROUPS: Final = (Predictors, RiskPlan, HiddenFit, ForPartners)

@@ -34,7 +34,7 @@ class RiskDecisions(Settings):
     Without a `fit`, secure sums take one pass, and without `rules` they are rules 7, as an inviter or a
     proposal of an earlier release means it. A founder's file is `settled` before it is used. With open
     updates, `stated_cases` is the founder's number of cases, to a power of two. `measured_in` has the units
-    of columns, each as COLUMN=UNIT; it is no part of the configuration.
+    of columns, each as COLUMN=UNIT, and `outcome_event` is LABEL=LEVEL; neither is in the configuration.
     """
 
     CONSTANTS: ClassVar = {"task": RISK}
@@ -44,9 +44,12 @@ class RiskDecisions(Settings):
     rules: int | None = None
     stated_cases: int | None = None
     measured_in: tuple[str, ...] | None = None
+    outcome_event: str | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
+        if self.outcome_event is not None and not all(map(str.strip, self.outcome_event.partition("="))):
+            raise InvalidValueError(f"outcome_event is such as Status=dead, got {self.outcome_event!r:.80}")
         for text in self.measured_in or ():
             if not all(part.strip() for part in text.partition("=")):
                 raise InvalidValueError(
@@ -64,6 +67,12 @@ class RiskDecisions(Settings):
         return {column.strip(): unit.strip() for column, _, unit in pairs}
 
     @property
+    def event(self) -> tuple[str, str]:
+        """The outcome's label, and its level that is the event; both are empty if they are not named."""
+        label, _, level = (self.outcome_event or "").partition("=")
+        return label.strip(), level.strip()
+
+    @property
     def by_descent(self) -> bool:
         """Whether the model is fitted by descent; `batches` and `epsilon` have fits of their own."""
         wanted = self.privacy
@@ -79,7 +88,7 @@ class RiskDecisions(Settings):
     def document(self) -> dict[str, Any]:
         """Return the JSON object; earlier releases refuse `fit` and `rules`, so these may be missing."""
         fit = DESCENT if self.by_descent else None
-        optional = ("fit", "rules", "stated_cases", "measured_in")
+        optional = ("fit", "rules", "stated_cases", "measured_in", "outcome_event")
         return without_unset(Settings.document(self) | {"fit": fit}, optional)
 
     def settled(self, founded: FederationConfig | None) -> Self:

@@ -66,6 +66,8 @@ def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
         rules=None,
         measured_in=units or None,
     )
+    inherited = earlier.outcome_event if decisions.target == earlier.target else None
+    decisions = replace(decisions, outcome_event=request.options.get("outcome_event") or inherited)
     founder = replace(
         asked,
         decisions=decisions,

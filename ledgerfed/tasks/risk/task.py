@@ -97,7 +97,10 @@ class RiskPrediction(Task):
         else:
             fit = "by descent" if settings.by_descent else "in one pass"
         units = "; ".join(f"{column} in {unit}" for column, unit in settings.column_units.items())
-        return successor.basis_in_words(basis) | ({"measured in": units} if units else {}) | {"fit": fit}
+        told = {"event": " is ".join(filter(None, settings.event)), "measured in": units}
+        return (
+            successor.basis_in_words(basis) | {key: text for key, text in told.items() if text} | {"fit": fit}
+        )
 
     def from_proposers_data(self, settings: RiskDecisions) -> str:
         units = "coarse ranges" if settings.require_basis().has_ranges else "rounded centres and scales"
@@ -152,8 +155,11 @@ class RiskPrediction(Task):
     def wanted_columns(self, config: FederationConfig) -> tuple[WantedColumn, ...]:
         return data_use.wanted_columns(read_risk_basis(config.basis))
 
-    def with_units(self, wanted: Sequence[WantedColumn], settings: RiskDecisions) -> tuple[WantedColumn, ...]:
-        return data_use.with_units(wanted, settings.column_units, settings.require_basis())
+    def describe_columns(
+        self, wanted: Sequence[WantedColumn], settings: RiskDecisions
+    ) -> tuple[WantedColumn, ...]:
+        with_event = data_use.with_event(wanted, *settings.event)
+        return data_use.with_units(with_event, settings.column_units, settings.require_basis())
 
     def patients(self, site: Site, config: FederationConfig) -> Patients:
         return data_use.patients(site, read_risk_basis(config.basis))

@@ -7,7 +7,9 @@ to the sites in blocks. A fifth site is invited, and its node is never heard fro
 import io
 import sqlite3
 import sys
+import tomllib
 from contextlib import ExitStack, closing
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -21,7 +23,9 @@ from support.harness.processes import finished
 from support.harness.review_forms import check, confirm_codebook, describe, look, map_column, sign
 from support.harness.waiting import until
 
+import ledgerfed as lf
 from ledgerfed.cli.demo_consortium import running
+from ledgerfed.sdk.datasets import SiteData
 from ledgerfed.sdk.toml_text import toml_text
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(2400)]
@@ -277,3 +281,75 @@ def test_four_unequal_sites_finish_without_the_fifth_and_agree_with_r(consortium
     released.assign(coef_of_r=coefficients, se_of_r=errors).to_csv(tmp_path / "compared.csv")
     assert (released["coef"] - coefficients).abs().div(errors).max() < 0.001
     assert released["se"].to_numpy() == pytest.approx(errors, rel=0.001)
+
+
+STATUS = {"name": "died", "label": "Status"}
+CODEBOOKS = {
+    "north": {"age": {"unit": "years"}, "days": {"label": "Follow-up"}, "died": STATUS},
+    "east": {
+        "ALTER": {"name": "age", "unit": "years"},
+        "THERAPIE": {"name": "arm", "codes": {"ja, aktiv": "treated", "nein": "control"}},
+        "NACHBEOB": {"name": "follow_up", "unit": "weeks"},
+        "LEBT": STATUS | {"codes": {"0": "dead", "1": "alive"}},
+        "GESCHLECHT": {"name": "sex", "codes": {"m": "male", "w": "female"}},
+    },
+    "south": {
+        "AGE_MONTHS": {"name": "age"},
+        "RX": {"name": "arm", "codes": {"1": "treated", "2": "control"}},
+        "FU": {"unit": "hours"},
+        "STATUS": STATUS | {"codes": {"1": "alive", "2": "dead"}},
+        "GENDER": {"name": "sex", "codes": {"1": "male", "2": "female"}},
+    },
+    "west": {"Age (years)": {"name": "age"}, "Death": {"name": "died"}},
+}
+TIMES_AND_EVENTS = {
+    "east": ("NACHBEOB", {}),
+    "south": ("FU", {}),
+    "west": ("Time (days)", {"True": "the event: dead", "False": "no event"}),
+}
+
+
+def test_a_risk_study_has_the_proposers_units_at_every_site(consortium, patients):
+    browser, form = consortium.browser, DraftForm(consortium.browser)
+    south = consortium.folder / "south"
+    with closing(sqlite3.connect(south / "registry.db")) as database:  # a risk study reads this table
+        database.execute("ALTER TABLE trial RENAME TO outcomes")
+    setup = tomllib.loads((south / "node" / "site.toml").read_text())
+    del setup["data"]["trial"]["query"]
+    (south / "node" / "site.toml").write_text(toml_text(setup))
+    for site, changes in CODEBOOKS.items():
+        data = SiteData.all(consortium.folder / site / "node")["trial"]
+        suggested = data.suggest_codebook().entries
+        data.confirm(replace(entry, **changes.get(entry.column, {})) for entry in suggested)
+
+    consortium.visit("north", "/propose")
+    form.answer({"Kind of study": "The risk of an event", "Name": "colon", "Purpose": "Death within 3 years"})
+    form.answer({"Outcome": ("Status", "dead"), "Predictors": ["age (years)", "arm"]})
+    form.answer({"Time of the event, or of the end of follow-up": "Follow-up (days)", "Within": "1096"})
+    form.send()
+    sign(browser, "Propose and sign")
+    for site, (time, events) in TIMES_AND_EVENTS.items():
+        consortium.visit(site, "/studies/colon")
+        map_column(browser, "died", levels=events)
+        map_column(browser, "ds", time)
+        check(browser)
+        rows = consortium.rows_of(site)
+        browser.sees(f"to {rows['days'].max():,}", "[data-counts='outcomes/ds']")
+        browser.sees(f"to {rows['age'].max():.0f}", "[data-counts='outcomes/age']")
+        look(browser, "risk-review")
+        sign(browser, "Approve and sign")
+    browser.press("Go on with 4", confirms=True)
+
+    consortium.visit("north", "/studies/colon")
+    browser.sees("Propose a validation", seconds=900)
+    browser.refresh()
+    browser.press("Propose a validation")
+    browser.fill({"by": "sex"})
+    browser.press("Check the data")
+    browser.sees("The data fit", "#validating output")
+    look(browser, "validation")
+    study = lf.consortium(consortium.folder / "north" / "node").studies["colon"]
+    assert study.show().settings["event"] == "Status is dead"
+    consortium.visit("east", "/studies/colon/results", "researcher")
+    browser.sees("against")
+    look(browser, "risk-results")

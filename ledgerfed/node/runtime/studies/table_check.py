@@ -47,7 +47,7 @@ def wanted_by(record: StudyRecord, named: str | None = None) -> tuple[WantedColu
         return ()
     config = planned_configuration(record.proposal)
     task = task_for(config)
-    wanted = task.with_units(task.wanted_columns(config), settings_of(record.proposal))
+    wanted = task.describe_columns(task.wanted_columns(config), settings_of(record.proposal))
     model = validated_model(config)
     return wanted if model is None else with_units_of_training(record.folder, model, wanted)
 
@@ -55,14 +55,14 @@ def wanted_by(record: StudyRecord, named: str | None = None) -> tuple[WantedColu
 def with_units_of_training(
     directory: Path, model: CertifiedModel, wanted: Sequence[WantedColumn]
 ) -> tuple[WantedColumn, ...]:
-    """Return a validation's columns with the units that the proposal of its model's study names."""
+    """Return a validation's columns with the units and the event that its model's study names."""
     for training in StudyBook(directory).read().values():
         if (
             training.start is not None
             and training.federation == model.federation
             and may_load(training, None)
         ):
-            return task_named(training.proposal.task).with_units(wanted, settings_of(training.proposal))
+            return task_named(training.proposal.task).describe_columns(wanted, settings_of(training.proposal))
     return tuple(wanted)
 
 
