@@ -19,8 +19,9 @@ from ledgerfed.audit.results.feature_words import change_words, term_words
 from ledgerfed.audit.results.figures import NOISY, UNREPORTED, RiskFigures, modality_use
 from ledgerfed.audit.sums import SumFigures, given_up_words, verified_words
 from ledgerfed.audit.task_words import words_of
+from ledgerfed.display.labels import UnitOf
 from ledgerfed.display.text import on_page
-from ledgerfed.display.wording import column_name, compose
+from ledgerfed.display.wording import Wording, column_name, compose
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.statement import ANSWERS
@@ -125,7 +126,10 @@ def predicted(basis: RiskBasis) -> str:
     """Return what the risk is that of, to follow "the risk of"."""
     if not basis.horizon:
         return compose("the outcome “{}”", column_name(basis.outcome))
-    return f"an event within {basis.horizon}" + " time units" * basis.horizon[-1].isdigit()
+    within = f"an event within {basis.horizon}"
+    if not basis.horizon[-1].isdigit():
+        return within
+    return Wording(f"{within} time units", within, UnitOf("ds", otherwise="time units"))
 
 
 def questions(config: FederationConfig | None) -> Mapping[str, str]:

@@ -41,13 +41,14 @@ class TitleOf:
 
 @dataclass(frozen=True, slots=True)
 class UnitOf:
-    """Stands for a space and a column's unit, after a number; for nothing if that is not known."""
+    """Stands for a space and a column's unit, after a number; for `otherwise` if that is not known."""
 
     column: str
+    otherwise: str = ""
 
     def fill(self, labels: Labels) -> str:
         """Return its words."""
-        unit = labels.get(self.column, Label()).unit
+        unit = labels.get(self.column, Label()).unit or self.otherwise
         return f" {unit}" if unit else ""
 
 

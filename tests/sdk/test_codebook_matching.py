@@ -1,5 +1,6 @@
 """A codebook converts only what is certain, and suggests what a custodian would. The tables are generated."""
 
+import pandas as pd
 import pytest
 
 from ledgerfed.data.modalities.column_settings import ColumnSetting
@@ -114,3 +115,14 @@ def test_each_kind_of_column_is_suggested(tmp_path):
         ("village", "category", "", tuple("abcdefghijklmnopqrst"), (), False),
         ("column_class", "number", "", (), (), True),
     ]
+
+
+def test_labels_of_yes_and_no_are_suggested_whatever_the_files_codes(tmp_path):
+    rows = pd.DataFrame({"dead": [0] * 6 + [1] * 14, "age": range(20)})
+    rows.to_stata(table := tmp_path / "t.dta", write_index=False, value_labels={"dead": {0: "Yes", 1: "No"}})
+    suggestion = SiteData(tmp_path, "t", DataSet(path=str(table))).suggest_codebook()
+    counts = {
+        level: suggestion.surveys[0].counts[code] for code, level in suggestion.entries[0].codes.items()
+    }
+    assert counts == {"no": 14, "yes": 6}
+    assert suggestion.notes == ("'dead': yes is read as 1 and no as 0, by the labels 0 = 'Yes', 1 = 'No'",)

@@ -30,6 +30,7 @@ from ledgerfed.audit.results.study_survival import AT_TIMES, MEDIANS
 from ledgerfed.audit.results.study_words import Row
 from ledgerfed.audit.results.value import Routine
 from ledgerfed.display.numbers import decimals_for_size, share_decimals
+from ledgerfed.display.wording import Wording
 from ledgerfed.protocol.analysis_plan import Curves
 
 _Records = Sequence[Mapping[str, Any]]
@@ -217,7 +218,11 @@ def _on_rounding(analysis: Curves, curves: Mapping[str, _Curve], rule: Rule) -> 
         for share in (0, 0.5)
     )
     of_early = "" if early == anywhere else f"; while half of a group is at risk, by {early}"
-    yield Routine(f"that rounding can move a curve by up to about {anywhere}{of_early}")
+    how_far = f"by up to about {anywhere}{of_early}"
+    yield Wording(
+        f"that rounding can move a curve {how_far}",
+        f"counts are rounded, which the intervals ignore; that can move a curve {how_far}",
+    )
     if analysis.is_weighted and rule.hides(1):
         yield "a weighted estimate is redacted while its group's events are"
 

@@ -27,6 +27,7 @@ _UNKNOWN: Final = re.compile(
     r"|desconocido"
 )
 _SHOWN: Final = 4
+YES_IS_ONE: Final = "yes is read as 1 and no as 0"
 Keeps: TypeAlias = Callable[[str, Any, str], bool]
 """Says of a column's name, a value and its label whether the value stays, though it seems to be missing."""
 
@@ -72,7 +73,7 @@ def with_labels(
     meant: dict[Any, Any] = {code: answers.get(text) for code, text in labels.items()}
     if {*meant.values()} == {0, 1}:
         if any(code != answer for code, answer in meant.items()):
-            said.append(f"yes is read as 1 and no as 0, by the labels {_listed(labels)}")
+            said.append(f"{YES_IS_ONE}, by the labels {_listed(labels)}")
         return [*map(meant.get, values)], said
     if series and labels.keys() == {0, 1}:
         return values, said

@@ -5,6 +5,7 @@ Rules:
 - IT's column settings, and the mappings that the site has signed, come before any guess;
 - words, and whole numbers with few values, are a category; a heading such as `patient_id` names ids;
 - free text is not listed, nor a category most of whose values are rare: they could name patients;
+- value labels of yes and no are read as 1 and 0, whatever the file's codes; these levels say so;
 - a unit is suggested only if the heading ends in it.
 
 Internal: it may change in any release.
@@ -31,6 +32,7 @@ from ledgerfed.data.modalities.source import plain
 from ledgerfed.data.tables.missing_codes import codes_among
 from ledgerfed.data.tables.numbers import DOTS
 from ledgerfed.data.tables.table import Table
+from ledgerfed.data.tables.value_labels import YES_IS_ONE
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.codebook.survey import ColumnSurvey, lacks_headings, shown_headings, survey_table
 from ledgerfed.sdk.codebook.units import unit_in_name
@@ -58,7 +60,7 @@ class Suggestion:
         entries: one for each column.
         surveys: what each entry's column holds, in the same order.
         declared: IT's column settings of each, in the same order.
-        notes: what has changed since the codebook was confirmed, and doubts about a table.
+        notes: what has changed since the codebook was confirmed, and how the tables were read.
     """
 
     entries: tuple[Entry, ...]
@@ -77,6 +79,7 @@ def suggest_codebook(
         headings = shown_headings(table)
         if lacks_headings(table):
             notes.append(_NO_HEADINGS.format(table="the table" if len(tables) == 1 else repr(name)))
+        notes += [note.removeprefix(f"{table.place}, ") for note in table.notes]
         for survey in survey_table(name, table):
             setting = declared[name].get(survey.column, ColumnSetting())
             entry = earlier.pop((name, plain(survey.column)), None)
@@ -86,6 +89,8 @@ def suggest_codebook(
                     notes.append(f"{survey.column!r} has new values: {listed(gained)}")
             else:
                 named = replace(setting, name=setting.name or headings.get(survey.column, survey.column))
+                if any(f"{survey.column!r}: {YES_IS_ONE}" in note for note in table.notes):
+                    named = replace(named, values=(("0", "no"), ("1", "yes"), *named.values))
                 suggested = _suggest_entry(survey, named, entry)
                 if stored.is_confirmed:
                     suggested = replace(suggested, is_listed=False)
