@@ -6,6 +6,9 @@ import pytest
 from ledgerfed_api.application import bare_app
 
 NO_LISTS = {
+    "previewDraft": {"results"},
+    "getDataset": {"codebook"},
+    "getCodebook": {"entries"},
     "getNetwork": {"warnings", "exemptions"},
     "getStudy": {"events", "disclosure"},
     "getLiveness": {"checks"},

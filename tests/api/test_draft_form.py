@@ -206,7 +206,8 @@ def test_an_extension_shows_the_earlier_plan_with_the_data_set_that_was_used(hom
 def test_the_form_has_words_for_every_setting():
     for task, questions in TASK_QUESTIONS.items():
         asked = {*questions.fields, *(question.key for question in questions.settings)}
-        assert offered_settings(task).keys() - asked <= {"ignore"}  # that follows from the predictors
+        derived = {"ignore", "measured_in", "outcome_event"}  # from the predictors, codebook and outcome
+        assert offered_settings(task).keys() - asked <= derived
 
 
 @pytest.mark.parametrize(

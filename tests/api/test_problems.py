@@ -76,7 +76,7 @@ def test_nothing_can_be_written(served, method: str) -> None:
 
 def test_allow_has_the_methods_that_the_description_has(served) -> None:
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
-        answer = served.client.put(re.sub(r"\{\w+\}", "1", path))
+        answer = served.client.patch(re.sub(r"\{\w+\}", "1", path))
         assert {*answer.headers["allow"].lower().split(", ")} == {*operations}, path
 
 

@@ -4,7 +4,14 @@ import pytest
 
 from ledgerfed.sdk.codebook.entries import Codebook, ColumnKind, Entry
 from ledgerfed.sdk.drafting.changes import apply_action
-from ledgerfed.sdk.drafting.choices import AnalysisChoices, Column, Condition, PlanChoices, Term
+from ledgerfed.sdk.drafting.choices import (
+    AnalysisChoices,
+    Column,
+    ColumnChoices,
+    Condition,
+    PlanChoices,
+    Term,
+)
 from ledgerfed.sdk.drafts import FieldError
 
 
@@ -15,7 +22,14 @@ def take_unit(unit, condition):
     )
     defined = (Column(name="stay", kind=ColumnKind.NUMBER, unit="days"),)
     return apply_action(
-        PlanChoices(defined=defined, analyses=(analysis,), subset=(condition,)), "reset:stay", codebook
+        PlanChoices(
+            columns={"stay": ColumnChoices(low="0", high="90")},
+            defined=defined,
+            analyses=(analysis,),
+            subset=(condition,),
+        ),
+        "reset:stay",
+        codebook,
     )
 
 
@@ -25,6 +39,7 @@ def take_unit(unit, condition):
 def test_thresholds_times_and_knots_are_converted_or_asked_again(unit, numbers):
     plan = take_unit(unit, Condition("stay", ">=", "28"))
     assert (plan.subset[0].value, plan.analyses[0].times, plan.analyses[0].predictors[0].knots) == numbers
+    assert "stay" not in plan.columns
 
 
 def test_a_condition_that_the_lists_cannot_change_keeps_the_unit():

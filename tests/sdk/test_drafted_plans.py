@@ -24,7 +24,7 @@ from ledgerfed.sdk.drafting.plan_words import describe_plan
 from ledgerfed.sdk.drafting.plan_writing import merge_plan, write_plan
 from ledgerfed.sdk.drafting.preview import GENERATED, preview_draft
 from ledgerfed.sdk.drafting.questions import CONTROLS, METHODS
-from ledgerfed.sdk.drafts import SavedDraft, offered_settings
+from ledgerfed.sdk.drafts import FieldError, SavedDraft, offered_settings
 from ledgerfed.sdk.toml_text import toml_text
 from ledgerfed.tasks.statistics.planning import _KEYS
 
@@ -225,10 +225,9 @@ def test_a_plan_whose_filter_excludes_the_first_level_opens_with_its_true_refere
     assert read_plan(document, CODEBOOK).analyses[0].predictors == (Term("arm", reference="Bypass"),)
 
 
-def test_the_codebooks_column_takes_no_range_in_another_unit():
-    plan = apply_action(read_plan(tomllib.loads(UPLOADED), CODEBOOK), "reset:age", CODEBOOK)
-    with pytest.raises(FormError, match="Give the range of “Age”"):
-        written(plan)
+def test_a_column_that_a_kept_part_of_the_plan_uses_keeps_its_unit():
+    with pytest.raises(FieldError, match="has numbers in months"):
+        apply_action(read_plan(tomllib.loads(UPLOADED), CODEBOOK), "reset:age", CODEBOOK)
 
 
 def test_a_plan_is_told_in_words():

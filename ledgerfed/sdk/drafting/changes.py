@@ -83,8 +83,8 @@ def _convert_numbers(plan: PlanChoices, column: Column, conversion: Conversion |
     FieldError: the plan uses the column in a way that the lists cannot change.
     """
     conditions = [*plan.subset, *(condition for analysis in plan.analyses for condition in analysis.subset)]
-    expressions = [part.expression for part in (*plan.defined, *conditions) if part.expression]
-    fixed = [name for expression in expressions for name in columns_in(expression)]
+    expressions = [derived.expression for derived in plan.defined] + [part.expression for part in conditions]
+    fixed = [name for expression in filter(None, expressions) for name in columns_in(expression)]
     fixed += [name for analysis in plan.analyses if analysis.kept for name in analysis.kept.columns]
     if column.name in fixed:
         raise FieldError(
