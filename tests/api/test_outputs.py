@@ -162,7 +162,7 @@ def test_a_result_without_redaction_waits_and_is_never_called_redacted(home):
     (name,) = waiting(home)
     with serving(home, {"pair": walk}) as app:
         page = client_of(app, "--role", "custodian").get("/outputs", params={"study": "pair", "result": name})
-        assert ("min_cell = 0" in page.text, "<script>alert" in page.text) == (True, False)
+        assert ("a smallest count of 0" in page.text, "<script>alert" in page.text) == (True, False)
         called(*printed_command(home, name))
         for way in ("results", "report.html"):
             text = client_of(app).get(f"/studies/pair/{way}").text
