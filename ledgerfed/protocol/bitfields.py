@@ -31,7 +31,8 @@ def joined(values: Sequence[int], width: int) -> tuple[int, int]:
     ones, masks = _lanes(len(values), width)
     number = int.from_bytes(struct.pack(f">{len(values)}i", *values)) & ones * ((1 << width) - 1)
     for level, low in enumerate(masks):
-        number = number & low | (number & ~low) >> (LANE - width << level)
+        lower_groups = number & low
+        number = lower_groups | (number ^ lower_groups) >> (LANE - width << level)
     return number, len(values) * width
 
 
@@ -39,7 +40,8 @@ def _split(number: int, count: int, width: int) -> list[int]:
     """Return the signed values that `joined` made this number of."""
     ones, masks = _lanes(count, width)
     for level, low in reversed([*enumerate(masks)]):
-        number = number & low | (number & ~low) << (LANE - width << level)
+        lower_groups = number & low
+        number = lower_groups | (number ^ lower_groups) << (LANE - width << level)
     number |= (number >> width - 1 & ones) * ((1 << LANE) - (1 << width))
     return list(struct.unpack(f">{count}i", number.to_bytes(count * LANE // 8)))
 

@@ -120,7 +120,7 @@ class ExactInformation:
         """Rᵀz, at scale 2^-80."""
         return tuple(row[0] for row in self.products.columns(self.width, self.width + 1).integers())
 
-    @property
+    @cached_property
     def _zeros(self) -> list[int]:
         """The number of zero bits at the end of row i of R and of z_i on the common grid."""
         return [ROW_SCALE - exponent for exponent in self.update.exponents]

@@ -145,12 +145,8 @@ def _carry(sums: Mapping[int, Integers]) -> Limbs:
 def _join_limbs(sums: Mapping[int, Integers]) -> list[list[int]]:
     """Return the sum of matrix * 2^(24 k), by k, in Python integers."""
     places = sorted(sums)
-    total: list[list[int]] = sums[places[-1]].tolist()
+    total = sums[places[-1]].astype(object)  # Python integers, which cannot overflow
     for higher, place in zip(reversed(places), reversed(places[:-1]), strict=False):
-        bits = LIMB_BITS * (higher - place)
-        total = [
-            [(value << bits) + limb for value, limb in zip(row, limb_row, strict=True)]
-            for row, limb_row in zip(total, sums[place].tolist(), strict=True)
-        ]
-    shift = LIMB_BITS * places[0]
-    return [[value << shift for value in row] for row in total]
+        total = (total << LIMB_BITS * (higher - place)) + sums[place].astype(object)
+    rows: list[list[int]] = (total << LIMB_BITS * places[0]).tolist()
+    return rows

@@ -11,7 +11,7 @@ import numpy as np
 from ledgerfed.data.metrics import auroc
 from ledgerfed.data.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.data.modalities.outcomes import Outcomes
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.display.notes import alarm
 from ledgerfed.protocol.risk_basis import Column
 from ledgerfed.released import keep_released
@@ -55,7 +55,7 @@ def off_by_a_factor(column: Column, values: Floats) -> float | None:
     known, expected = values[~np.isnan(values)], usual(column)
     if len(known) < FEWEST_VALUES or not expected:
         return None
-    median = np.median(known, keepdims=True)
+    median = quantiles(known, 0.5)
     if 1 / FACTOR < median[0] / expected < FACTOR:
         return None
     # below zero there is no room for FAR scales, so a tenth of a centre that is clearly above zero is far too

@@ -12,7 +12,7 @@ import numpy as np
 
 from ledgerfed.audit.results.estimable import Counts, levels_of
 from ledgerfed.data.modalities.encoder import Flags
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.protocol.column_mark import BOTH, EVENTS, NON_EVENTS, Values, mark_of
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
@@ -30,7 +30,7 @@ def column_marks(design: Design, rows: RiskRows, basis: RiskBasis, least: int) -
     cut, marks = at_limit(design.X, basis).sum(0), []
     for j, (column, has) in enumerate(zip(design.X.T.copy(), present.T.copy(), strict=True)):
         values, kind = column[has], Values.AS_THEY_ARE
-        if not (differing := int((values != np.median(values)).sum()) if len(values) else 0):
+        if not (differing := int((values != quantiles(values, 0.5)).sum()) if len(values) else 0):
             kind = Values.UNIFORM
         elif cut[j] >= least:
             kind = Values.MOSTLY_CUT if 2 * cut[j] > differing else Values.CUT

@@ -10,7 +10,7 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.tasks.risk.model.cohort import Cohort
 from ledgerfed.tasks.risk.model.likelihood import RiskRows
@@ -138,7 +138,7 @@ def _in_own_units(column: Column, values: Floats, *, scales_flags: bool) -> Colu
     known = standardised(column, values[~np.isnan(values)])
     if not len(known) or column.shape not in (Shape.LINEAR, Shape.DEVIATION):
         return column
-    inner = np.clip(known, *np.quantile(known, [TAIL, 1 - TAIL]))
+    inner = np.clip(known, *quantiles(known, TAIL, 1 - TAIL))
     inner = inner if inner.min() < inner.max() else known
     centre, scale = float(column.centre), float(column.scale)
     centre += scale * float(inner.mean())

@@ -29,7 +29,7 @@ import numpy as np
 
 from ledgerfed.data.modalities.encoder import Encoded, Texts
 from ledgerfed.data.modalities.other_names import toml_key
-from ledgerfed.data.series.arrays import Floats
+from ledgerfed.data.series.arrays import Floats, quantiles
 from ledgerfed.display.notes import decisive
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.versions import Rules
@@ -69,7 +69,7 @@ class Level:
     @cached_property
     def median(self) -> float:
         """The median of the values."""
-        return float(np.median(self.values))
+        return float(quantiles(self.values, 0.5)[0])
 
     @property
     def factor(self) -> float:
@@ -125,7 +125,7 @@ class Level:
     def placed(self, factor: float = 1.0, offset: float = 0.0) -> tuple[float, float]:
         """Return the median's distance from the centre, and the spread, in scales after a conversion."""
         converted = standardised(self.column, self.values * factor + offset)
-        low, median, high = np.quantile(converted, [0.16, 0.5, 0.84])
+        low, median, high = quantiles(converted, 0.16, 0.5, 0.84)
         return float(abs(median)), float(high - low) / 2
 
 
@@ -182,10 +182,12 @@ def _may_be_other_population(level: Level) -> bool:
     return not is_constant and not 1 / 2 < converted_spread < 2
 
 
-def _has_known_unit(one: Level) -> bool:
+def _has_known_unit(level: Level) -> bool:
     """Return whether a variable is off, and a temperature scale or a unit of its own quantity explains it."""
-    found = one.conversion
-    return one.may_be_off and found is not None and (found.is_named or found in TEMPERATURES)
+    if not level.may_be_off:
+        return False
+    conversion = level.conversion
+    return conversion is not None and (conversion.is_named or conversion in TEMPERATURES)
 
 
 def in_wrong_units(found: Sequence[Level]) -> list[Level]:

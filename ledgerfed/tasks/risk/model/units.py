@@ -157,18 +157,24 @@ def levels_in(basis: RiskBasis) -> Flags:
 
 
 def _columns(basis: RiskBasis, recorded: Floats) -> Floats:
-    recorded = np.asfortranarray(recorded)  # it is read column by column
-    X, limit = np.zeros_like(recorded), basis.limit or np.inf
-    of_points = (
-        values for c, values in zip(basis.columns, recorded.T, strict=True) if c.shape is Shape.POINT
-    )
-    weights = {point: weight_at(point, own) for point, own in zip(basis.points, of_points, strict=True)}
-    for j, column in enumerate(basis.columns):
-        values = np.ones(len(X)) if column.shape is Shape.POINT else recorded[:, j]
-        z = np.clip(standardised(column, values), -limit, limit)
-        z = np.abs(z) - MEAN_DEVIATION if column.shape is Shape.DEVIATION else z
-        z = z if column.point is None else z * weights[column.point]
-        X[:, j] = np.where(np.isnan(z), 0, z)
+    """Return recorded values [n, p] as `standardised` gives them, cut and shaped; 0 where one is missing."""
+    columns, limit = basis.columns, basis.limit or np.inf
+    X = np.array(recorded, order="F")  # it is changed column by column
+    of_points = [j for j, column in enumerate(columns) if column.shape is Shape.POINT]
+    weights = {point: weight_at(point, X[:, j]) for point, j in zip(basis.points, of_points, strict=True)}
+    X[:, of_points] = 1
+    for j, column in enumerate(columns):
+        if column.log_shift is not None:
+            X[:, j] = np.log(np.maximum(X[:, j], 0) + float(column.log_shift))
+    X -= [float(column.centre) for column in columns]
+    X /= [float(column.scale) for column in columns]
+    np.clip(X, -limit, limit, out=X)
+    for j, column in enumerate(columns):
+        if column.shape is Shape.DEVIATION:
+            X[:, j] = np.abs(X[:, j]) - MEAN_DEVIATION
+        if column.point is not None:
+            X[:, j] *= weights[column.point]
+    X[np.isnan(X)] = 0
     return np.ascontiguousarray(X)
 
 
