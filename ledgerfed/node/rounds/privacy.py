@@ -1,10 +1,16 @@
 """The privacy mode of a federation: who sees an update, and what that changes in a node's round.
 
-Rules:
-- there are two modes, open updates and secure sums, and the configuration in force says which applies;
-- a node's roles ask the mode, and never the configuration's `privacy`;
-- `node.rounds.secure` is imported when the first secure federation needs it, so an open one runs without
-  HPKE.
+In every round, members commit to their updates and then reveal ("open") them. Validators commit to their
+scores; one of them, the *relayer*, *anchors* these commitments on the ledger; then the scores are revealed.
+The relayer proposes all these messages, the *evidence*, for the validators to compute the outcome from.
+
+- With *open updates* that is all.
+- Under *secure aggregation* members give validators secret shares of their updates. The "scores" are receipts
+  for these shares, and the validators open only the sum, which becomes part of the evidence.
+
+The configuration in force says which mode applies. A node's roles ask the `Mode`, and never the
+configuration's `privacy`. `node.rounds.secure` is imported when the first secure federation needs it, so an
+open one runs without the library that encrypts shares (HPKE).
 
 Internal: it may change in any release.
 """
@@ -24,7 +30,7 @@ class ModeSteps:
     """The steps that hidden updates add to a round; a `NodeTask` that hides its updates subclasses this."""
 
     def before_opening(self) -> None:
-        """Do what precedes the member's opening, once other members confirm the seal."""
+        """Do what must precede the member's opening, once others confirm that all commitments are fixed."""
 
     def while_scored(self) -> None:
         """Do a validator's further part after the scores are anchored."""
@@ -49,16 +55,18 @@ class Mode(Protocol):
 
 
 class OpenUpdates:
-    """The `Mode` in which every member sees every update after the seal."""
+    """The `Mode` in which every member can see every update, once all commitments are fixed."""
 
     hides_updates = False
     reveals_at_once = False
 
     def anchorable(self, config: FederationConfig, scores: RoundEvidence) -> RoundEvidence:
+        """Return the commitments alone: scores are revealed only after they are anchored."""
         del config
         return replace(scores, reveals=())
 
     def is_complete(self, opened: OpenedSum | None) -> bool:
+        """Return True: there is no sum to wait for."""
         del opened
         return True
 
@@ -76,6 +84,7 @@ def mode_of(config: FederationConfig) -> Mode:
 
 @cache
 def _secure_sum() -> Mode:
+    """Return the mode of secure aggregation, importing it at the first call."""
     from ledgerfed.node.rounds.secure.mode import SecureSum
 
     return SecureSum()

@@ -5,23 +5,23 @@ publisher decides whether it goes out, and to whom. Time is counted in blocks, a
 *window* of them. A *leaf* is a member's commitment to its update; the committee member whose turn it is
 answers it with a *receipt*, and *seals* the set of all leaves on the chain.
 
-Links lose messages only when they break, so a repeat is the exception. Rules:
-- a message is repeated when the node has learned nothing new of the round for a sixteenth of the shortest
-  window, and then after twice as long, and so on, while its phase lasts. After the seal no pause exceeds
-  half of the commit window, so a line that comes back is served while the others still wait;
-- news puts a repeat off to at most three sixteenths within a phase: members are awaited for four;
-- a leaf waits that long, unless only others' leaves have receipts. An *idle* round, which stays open beyond
-  its window, has no end, so there a leaf is repeated every quarter of the commit window;
-- a peer that has started gets the messages of the phase at once, and alone;
-- an update's bytes are never repeated: the message that reveals it has their hash, and who lacks them fetches
-  them.
+Links lose messages only when they break, so a repeat is the exception. *News* is a new message of the round,
+or a change on the chain. The *first pause* is a sixteenth of the shortest window. Rules:
+- a message is repeated after a first pause without news, then after twice as long, and so on, while its phase
+  lasts. After the seal no pause exceeds half of the open phase's ("commit") window, so that a link that comes
+  back is served while the others still wait;
+- news delays a repeat to at most three first pauses, since slow members are awaited for four;
+- a leaf always waits these three, unless it seems lost: other leaves have receipts, and it has none. An
+  *idle* round, which stays open beyond its window, has no end, so there a leaf is repeated every quarter of
+  the commit window;
+- a peer that has just started gets the messages of the phase at once, and alone;
+- an update's bytes are never repeated: the message that reveals it has their hash, by which they are fetched.
 
 A member outside the committee is *light*, unless a node of an earlier release is present:
 - messages go to the committee, and a receipt also to the member that it is for;
-- all get the validators' leaves, which show that a round has begun, and the sealed set, though not its
-  repeats. All get the validators' confirmations of the chain, members' statements and paces, and the leaves
-  of a round that stalls;
-- a light member hears no news of a round, so its repeats wait for the three sixteenths.
+- all get the validators' leaves, which show that a round has begun; the sealed set, though not its repeats;
+  the leaves of a round that stalls; and the topics of `_FOR_ALL`;
+- a light member hears no news of a round, so its repeats always wait for three first pauses.
 """
 
 from __future__ import annotations
@@ -46,7 +46,8 @@ LEAF = "leaf"
 SEALED_SET, CALL = "sealed set", "call"
 """The key of the sealed leaves, and the start of the key of a stalled round's leaves."""
 _FOR_ALL: Final = (SETTLED, STATEMENT, PACE)
-"""The topics that light members get too."""
+"""The topics that light members get too: validators' confirmations of the chain's history, members' signed
+statements on their data, and how long their training takes."""
 PARTS: Final = 16
 """The first pause before a repeat is 1/PARTS of the shortest window."""
 MOST_PUT_OFF: Final = 3
@@ -71,7 +72,14 @@ class _Sent:
 
 
 class Publisher:
-    """Sends each message when it is due; a key names a message within its round."""
+    """Sends each message when it is due; a key names a message within its round.
+
+    Args:
+        chain: the contract's state as last read (`view`), the newest block (`head`), and this member's index.
+        inbox: holds the *notebook*, the round's signed messages (its *evidence*) that this node has verified.
+        reporter: counts what is sent, which tells the node whether it is busy.
+        transport: carries the messages, each under a *topic* that says what kind it is.
+    """
 
     def __init__(
         self, chain: ChainView, inbox: Inbox, reporter: Reporter, transport: InProcessTransport
@@ -81,8 +89,8 @@ class Publisher:
         self._reporter = reporter
         self._transport = transport
         self._published: dict[str, _Sent] = {}
-        self._started_peers: set[int] = set()
-        self._served_peers: set[int] = set()
+        self._started_peers: set[int] = set()  # those that want this phase's messages again
+        self._served_peers: set[int] = set()  # those of them for which that is scheduled or done
         self._round_progress: object = None  # changes whenever the node learns something of the round
         self._last_news_block = 0
         self._phase = chain.view.phase
@@ -141,15 +149,15 @@ class Publisher:
         return self.publish_with_backoff(EVIDENCE, key, fragment.to_bytes())
 
     def propose(self, proposal: RoundEvidence) -> bool:
-        """Publish a proposal and keep it for this node's own judgement; return whether it is new."""
+        """Publish all evidence for validators to decide from, this one too; return whether it is new."""
         document = proposal.to_bytes()
         digest = keccak(document)
         self._inbox.proposals[self._chain.index] = digest, proposal
         return self.publish_with_backoff(PROPOSAL, f"proposal {to_hex(digest)}", document)
 
     def put_off(self, key: str) -> None:
-        """Make the question `key` due again after 1, 2, 4, ... blocks."""
-        self._schedule_repeat(key, 1, 1)
+        """Record that the node has asked peers the question `key`; it is due after 1, 2, 4, ... blocks."""
+        self._schedule_repeat(key, first_pause=1, put_off=1)
 
     def repeat_for(self, peer: int) -> None:
         """Send a peer that has started this phase's messages at the next step; once per peer."""
@@ -178,13 +186,14 @@ class Publisher:
         self._published = {}
 
     def forget_peers(self) -> None:
-        """Let each peer cause one more repetition, as the transcript has changed."""
+        """Let each peer cause one more repetition; called when the contract's state has changed."""
         self._started_peers -= self._served_peers
         self._served_peers = set()
 
     def _audience(self, topic: str, key: str, about: int | None, *, is_repeat: bool) -> frozenset[int] | None:
         """Return the members that get a message; None for all."""
         view = self._chain.view
+        # `has_released_member`: a node of an earlier release is present, and so no member is light.
         if self._transport.has_released_member or topic in _FOR_ALL or key.startswith(CALL):
             return None
         if self._chain.index in view.committee and (key == LEAF or (key == SEALED_SET and not is_repeat)):
@@ -222,7 +231,7 @@ class Publisher:
         if chain.is_light(self._transport):  # it hears no news, so silence tells it nothing
             return chain.head >= sent.latest
         if key == LEAF:
-            with_receipt = {index for _, index in self._inbox.notebook.receipts}
+            with_receipt = {member for _signer, member in self._inbox.notebook.receipts}
             seems_lost = with_receipt and chain.index not in with_receipt
             if not seems_lost:
                 return chain.head >= sent.latest

@@ -58,13 +58,28 @@ if TYPE_CHECKING:
     from ledgerfed.transport import InProcessTransport
 
 CROWD = 8
-"""Every member answers, and all start together: each CROWD of them put four blocks between two questions."""
+"""The pause before a question is repeated grows by four blocks for each CROWD other members: all of them
+answer, and all may be starting and asking at the same time."""
 PARTS_OF_A_WINDOW = 12
-"""That pause is one such part of the commit window at most, so that who asked too early is still in time."""
+"""That pause is at most this part of the blocks that members have to commit, so that a node that asked too
+early can still commit in time."""
 
 
 class Recovery:
     """Finds out what the node's key has signed in this round, from its journal and its peers.
+
+    The peers' answers go into the *notebook*, the round's messages that this node has verified. `check`
+    compares it with the journal. A round is identified by `opened_at`, the transcript at which it opened.
+
+    Args:
+        chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
+        inbox: holds the notebook.
+        signing: the journal, whose entries `recalled` loads, and the flag `silent`.
+        publisher: sends this node's messages again to a peer that has just started.
+        archive: fetches the outcome (*manifest*) of a certified round.
+        reporter: tells the member why the node signs nothing.
+        transport: carries the question, a `WORD` request with the asker's transcript, and its answers.
+        witnesses: knows the validators that count, how many more must answer, and which epochs are confirmed.
 
     Attributes:
         sits_out: whether the node stays silent until another round begins, whoever answers.
@@ -95,6 +110,8 @@ class Recovery:
         # None until peers have answered. Then the `opened_at` of the round in which the node started, if its
         # journal lacked its last update; else EMPTY.
         self._doubtful_round: bytes | None = None
+        # If the journal is from a backup: the last round in which the lost node may have signed, and whether
+        # the chain was restored too (`with_chain`).
         self._restored: Restored | None = None
         self._transport.serve(self._chain.index, WORD, self._answer_peer)
 
@@ -119,17 +136,19 @@ class Recovery:
             if not self._have_peers_answered():
                 self._signing.silent, self.sits_out = True, False
                 return
-            self._witnesses.remember()
-        if self._doubtful_round is None:
+            self._witnesses.remember()  # they see the same transcript, so their answers confirm the epoch
+        if self._doubtful_round is None:  # once after each start
             self._doubtful_round = opened_at if self._has_forgotten_an_update() else EMPTY
             mark = self._signing.restored()
-            self._restored = mark and restored_here(self._chain, self._signing.journal, mark)
-        committed = self._signing.recalled(COMMIT, opened_at) is not None
-        self._signing.silent = self.sits_out = (
-            any(self._signing.recalled(step, about) is None for step, about in self._known_signatures())
-            or self._may_replay_rounds()
-            or (opened_at == self._doubtful_round and not committed)
+            if mark is not None:
+                self._restored = restored_here(self._chain, self._signing.journal, mark)
+        has_committed = self._signing.recalled(COMMIT, opened_at) is not None
+        journal_lacks_signature = any(
+            self._signing.recalled(step, about) is None for step, about in self._known_signatures()
         )
+        is_round_doubtful = opened_at == self._doubtful_round and not has_committed
+        self.sits_out = journal_lacks_signature or self._may_replay_rounds() or is_round_doubtful
+        self._signing.silent = self.sits_out
         if not self.sits_out:
             self._reporter.unhindered(IN_DOUBT)
             return
@@ -147,12 +166,12 @@ class Recovery:
         own, view, notebook = self._chain.index, self._chain.view, self._inbox.notebook
         if own in notebook.leaves:
             yield COMMIT, view.opened_at
-        if own in notebook.commitments:
+        if own in notebook.commitments:  # to its scores
             yield SCORES, view.sealed_transcript
-        for signer, index in notebook.receipts:
+        for signer, index in notebook.receipts:  # for the leaf of member `index`
             if signer == own:
                 yield acknowledged(index), view.opened_at
-        for subject in notebook.certificates.get(own, ()):
+        for subject in notebook.certificates.get(own, ()):  # the transcript after an outcome that it signed
             yield SIGNED, subject
 
     def _may_replay_rounds(self) -> bool:
@@ -162,27 +181,30 @@ class Recovery:
             return False
         if restored.with_chain and self._is_indispensable():
             return view.round <= restored.round + 1
-        certified = view.certified[-1].round if view.certified else 0
-        return view.round <= restored.round or (restored.with_chain and certified <= restored.round)
+        if view.round <= restored.round:
+            return True
+        last_certified = view.certified[-1].round if view.certified else 0
+        return restored.with_chain and last_certified <= restored.round
 
     def _is_indispensable(self) -> bool:
         """Return whether every round needs this member's signature, or its update."""
         epoch, index = self._chain.view.epoch, self._chain.index
         others = [member for member in epoch.present if member != index]
         can_certify = quorum(epoch.committee).is_met(others) and epoch.enough_updates.is_met(others)
-        return not can_certify or self._chain.config.exchange is Exchange.SUM
+        return not can_certify or self._chain.config.exchange is Exchange.SUM  # such a sum needs all
 
     def _has_forgotten_an_update(self) -> bool:
         """Return whether the journal lacks, or may lack, this node's update in the last certified round."""
         if not self._chain.view.certified:
             return False
         last, own = self._chain.view.certified[-1], self._chain.index
-        steps = (SEEN, COMMIT)  # a journal of the first release has only the second
+        # SEEN says which data were behind an update; a journal of the first release has only COMMIT.
+        steps = (SEEN, COMMIT)
         if any(self._signing.recalled(step, last.opened_at, last.round) is not None for step in steps):
             return False
         try:
             verdicts = self._archive.manifest(last.manifest).verdicts
-        except NotFoundError:
+        except NotFoundError:  # the outcome is not here, so the node may have been in it
             return True
         return own < len(verdicts) and verdicts[own].reason is not Reason.ABSENT
 
@@ -190,7 +212,7 @@ class Recovery:
         """Ask all others what this key has signed; return whether enough validators have answered."""
         question, others = self._chain.view.transcript, len(self._chain.view.members) - 1
         pause = min(4 * (others // CROWD), self._chain.config.windows.commit // PARTS_OF_A_WINDOW)
-        if self._chain.is_light(self._transport):  # it usually asks only validators
+        if self._chain.is_light(self._transport):  # outside the committee, it usually asks only validators
             pause = 0
         if self._first_asked_in is not None and 0 <= self._chain.head - self._last_asked_in < pause:
             return False
@@ -242,6 +264,7 @@ class Recovery:
             fragment, *statements = answer.split(b"\n")
             notebook.merge(RoundEvidence.from_bytes(fragment), peer)
             for statement in map(Statement.from_bytes, statements):
+                # Its signature shows which of the two kinds it is; the other call drops it.
                 notebook.take_receipt(statement)
                 notebook.take_certificate(statement)
         except InvalidValueError:
@@ -249,7 +272,11 @@ class Recovery:
         return True
 
     def _answer_peer(self, asker: int, transcript: bytes) -> bytes:
-        """Answer a starting peer with what it has signed this round, once all its messages are read."""
+        """Return what a starting peer has signed this round, as far as this node knows.
+
+        The first line has its leaf and score commitment, and each further one a receipt or a signature of an
+        outcome. The answer is empty if the peer sees another transcript, or a message of it is still unread.
+        """
         self._publisher.repeat_for(asker)
         with self._inbox.reading:
             notebook = self._inbox.notebook
@@ -259,8 +286,11 @@ class Recovery:
             fragment = notebook.fragment(
                 leaves=(leaf,) if leaf else (), commitments=(commitment,) if commitment else ()
             )
-            receipts = [item for item in tuple(notebook.receipts.values()) if item.signer == asker]
+            receipts = [receipt for receipt in tuple(notebook.receipts.values()) if receipt.signer == asker]
             signed = dict(notebook.certificates.get(asker, {}))
-        certificates = [Statement(fragment.round, asker, asker, *item) for item in signed.items()]
-        statements = [item.to_bytes() for item in (*receipts, *certificates)]
+        certificates = [
+            Statement(fragment.round, asker, asker, subject, signature)
+            for subject, signature in signed.items()
+        ]
+        statements = [statement.to_bytes() for statement in (*receipts, *certificates)]
         return b"\n".join([fragment.to_bytes(), *statements])

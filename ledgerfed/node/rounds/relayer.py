@@ -1,12 +1,12 @@
 """The relayer of a committee member: it sends a round's three transactions, when it is this member's turn.
 
 Members exchange their messages off the chain. The relayer writes to the *ledger*, the federation's contract,
-only what fixes them:
+only what fixes them. Each transaction ends a phase of the round, which is open, then sealed, then scored:
 
 1. Seal. Each member commits to its update by a signed hash, its *leaf*. The relayer answers each leaf with a
-   signed *receipt*, and then writes the Merkle root of the leaves.
-2. Anchor. Validators score the updates and commit to their scores. The relayer writes the root of these
-   commitments, once a *quorum*, more than two thirds of the committee, has made one.
+   signed *receipt*, and then writes the Merkle root of the leaves. Members then reveal ("open") the updates.
+2. Anchor. Validators, the committee's members, score the updates and commit to their scores. The relayer
+   writes the root of these commitments, once a *quorum*, more than two thirds of the committee, has made one.
 3. Certify. The relayer *proposes* the round's *evidence*, all its signed messages. Each validator computes
    the outcome from it and signs. The relayer sends a quorum's signatures, the *certificate*.
 
@@ -16,12 +16,11 @@ Nobody has to trust it: a receipt for a leaf that its seal lacks proves a fault 
   are acknowledged;
 - the set behind a root is written to the journal and published before the transaction, so that the round
   goes on if the relayer dies after it;
-- each phase has a window of blocks. If a relayer misses its turn to seal or anchor, the next committee
-  member acts in the second half of the window.
+- each phase has a *window* of blocks. The member of *rank* 0 has the turn. If it fails to seal or anchor, the
+  next one acts in the second half of the window.
 
-The *notebook* holds the messages of the round that this node has verified, and a *fragment* is a message
-with some of them. A *transcript* is the running hash of the ledger's state changes; `opened_at`, the one at
-which the round opened, names the round in the journal.
+A *transcript* is the running hash of the ledger's state changes. A journal entry is filed under the one that
+it is about: `opened_at` when the round opened, `sealed_transcript` after the seal, or the newest.
 """
 
 from __future__ import annotations
@@ -64,7 +63,29 @@ def acknowledged(index: int) -> str:
 
 
 class Relayer:
-    """Signs receipts for leaves, seals them, anchors scores, proposes evidence and sends certificates."""
+    """Signs receipts for leaves, seals them, anchors scores, proposes evidence and sends certificates.
+
+    The node's agent calls the methods of the round's phase again and again; each does only what is still due.
+
+    Args:
+        chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
+        inbox: holds the *notebook*, the round's messages that this node has verified. A *fragment* is a
+            message with some of them. The notebook has, by member, `leaves`, `openings` of updates and
+            `reveals` of scores. `sealed` and `scored` are the leaves and the score commitments behind the
+            ledger's two roots; each is None until the node knows that set.
+        timing: says whose turn it is, and whether to go on waiting for slow members.
+        signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.
+        publisher: sends a message under a key, once, and again if the round stalls; it is then "due".
+        listener: asks other validators for messages that are missing here.
+        reporter: tells the member what the node does.
+        ledger: sends transactions.
+        validator: this node's validator, which computes the outcome.
+        seeing: returns the validators that have confirmed a transcript; without it, all count as present.
+        pacing: for a network, says how long to wait by how long members' work takes; without it, waits are
+            fractions of the window.
+        awaited: returns the members that lose more than a round by being late, or None. They get a whole
+            window, and nobody else is waited for.
+    """
 
     def __init__(
         self,
@@ -81,13 +102,8 @@ class Relayer:
         pacing: Pacing | None = None,
         awaited: Callable[[], Collection[int] | None] = lambda: None,
     ) -> None:
-        """`seeing` returns the validators that have confirmed a transcript; without it, all count as here.
-
-        `pacing` says how long to wait for members; without it, that is a fraction of the window. If the task
-        names `awaited` members, they get a whole window, and nobody else is waited for.
-        """
-        self._awaited = awaited
-        self._seeing = seeing
+        self._awaited_members = awaited
+        self._confirmers_of = seeing
         self._pacing = pacing
         self._chain = chain
         self._inbox = inbox
@@ -99,7 +115,8 @@ class Relayer:
         self._ledger = ledger
         self._validator = validator
         self._restored_notebook: Notebook | None = None  # the one into which the journal's leaves were read
-        self._called_for: tuple[bytes, int] | None = None  # `opened_at`, and the block when the wait began
+        # The round, by `opened_at`, and the block in which the wait for its last leaves began.
+        self._wait_began: tuple[bytes, int] | None = None
 
     @classmethod
     def of(
@@ -128,7 +145,7 @@ class Relayer:
         )
 
     def acknowledge(self) -> None:
-        """Sign receipts for the leaves that have arrived, if this member is the first in turn."""
+        """Sign receipts for the leaves that have arrived, if this member has the turn (step 1)."""
         if self._chain.rank() != 0:
             return
         notebook = self._inbox.notebook
@@ -139,7 +156,7 @@ class Relayer:
                 notebook.merge(notebook.fragment(leaves=(leaf,)), self._chain.index)
         is_set_fixed = self._signing.recalled(SEAL, self._chain.view.opened_at) is not None
         if not is_set_fixed:
-            for leaf in notebook.sealable():
+            for leaf in notebook.sealable():  # those whose signatures stay valid while a seal is possible
                 self._receipt(leaf)
 
     def call_light_members(self) -> None:
@@ -150,37 +167,38 @@ class Relayer:
         """
         notebook, committee = self._inbox.notebook, self._chain.view.committee
         leaves = notebook.sealable()
-        is_unseen = any(leaf.index not in committee for leaf in leaves)
-        if is_unseen and self._chain.rank() == 0 and self._publisher.has_stalled():
+        has_light_leaf = any(leaf.index not in committee for leaf in leaves)
+        if has_light_leaf and self._chain.rank() == 0 and self._publisher.has_stalled():
             fragment = notebook.fragment(leaves=leaves).to_bytes()
             self._publisher.publish_with_backoff(EVIDENCE, f"{CALL} of {len(leaves)}", fragment)
 
     def while_open(self) -> None:
         """Seal the leaves once every member's has arrived or the time to wait is over (step 1).
 
-        A federation with a fixed roster of members has no such time: it waits for all of them.
+        A study that sums over a fixed list of members, its *roster*, has no such time: it waits for all.
         """
         view = self._chain.view
         committed = {leaf.index for leaf in self._inbox.notebook.sealable()}
         has_time = self._has_time_for_leaves()  # before any return: this call starts the wait
         if not self._timing.may_relay() or not view.epoch.enough_updates.is_met(committed):
             return
-        if self._would_break_a_receipt() or not self._are_all_in(committed, has_time=has_time):
+        if self._would_break_a_receipt() or not self._is_wait_for_leaves_over(committed, has_time=has_time):
             return
         fragment = read_evidence(self._signing.remembered(SEAL, view.opened_at, self._all_leaves))
         self._publish_from_journal(SEAL, view.opened_at, SEALED_SET)
-        self._reporter.sent("seal", self._seal(fragment))
+        self._reporter.sent("seal", self._send_seal(fragment))
 
-    def _are_all_in(self, committed: set[int], *, has_time: bool) -> bool:
-        """Return whether no further leaf is awaited, if the members `committed` have sent theirs."""
+    def _is_wait_for_leaves_over(self, committed: set[int], *, has_time: bool) -> bool:
+        """Return whether no further leaf is awaited; `committed` are the members whose leaves are here."""
         config = self._chain.config
-        if config.roster:  # a sum over a fixed list of members needs each of them, however long that takes
+        if config.roster:  # the sum needs every member that has rows (`summands`), however long that takes
             return committed.issuperset(config.summands)
-        awaited = self._awaited()
+        awaited = self._awaited_members()
         if not has_time:
             return True
         if awaited is not None:
             return committed.issuperset(awaited)
+        # The registry keeps the place of a member that has left, as VACANT.
         members = [address for address in self._chain.view.members if address != VACANT]
         return len(committed) >= len(members)
 
@@ -196,16 +214,17 @@ class Relayer:
         latest_block = view.leaf_deadline - max(1, view.window // 8)
         if self._pacing is not None:
             return self._pacing.awaits_leaves() and self._chain.head < latest_block
-        if self._called_for is None or self._called_for[0] != view.opened_at:
-            callers = at_least(max(config.faults + 1, config.min_updates), view.epoch.present)
-            if not callers.is_met(self._inbox.notebook.leaves):
+        if self._wait_began is None or self._wait_began[0] != view.opened_at:
+            enough_members = at_least(max(config.faults + 1, config.min_updates), view.epoch.present)
+            if not enough_members.is_met(self._inbox.notebook.leaves):
                 return True
-            self._called_for = view.opened_at, max(self._chain.head, view.end)
-        _, waiting_since = self._called_for
-        patience = view.window // 4 if self._awaited() is None else view.window
+            window_start = view.end  # until then, the last round's certificate can be challenged
+            self._wait_began = view.opened_at, max(self._chain.head, window_start)
+        _, waiting_since = self._wait_began
+        patience = view.window // 4 if self._awaited_members() is None else view.window
         return self._chain.head < min(waiting_since + patience, latest_block)
 
-    def _seal(self, fragment: RoundEvidence) -> MinedTransaction:
+    def _send_seal(self, fragment: RoundEvidence) -> MinedTransaction:
         """Send the seal: the root of the leaves, or the leaves themselves if the federation demands that."""
         view, signer = self._chain.view, self._signing.signer
         if view.leaves_on_chain:
@@ -220,7 +239,7 @@ class Relayer:
         self._publish_from_journal(SEAL, view.opened_at, SEALED_SET)
         if not self._timing.may_relay():
             return
-        anchorable = self._inbox.notebook.anchorable()
+        anchorable = self._inbox.notebook.anchorable()  # the score commitments so far, as a fragment
         # The scores of a discredited validator, one with a proven fault, do not count.
         committed = {commitment.index for commitment in anchorable.commitments} - view.discredited
         if not quorum(view.committee).is_met(committed):
@@ -251,13 +270,16 @@ class Relayer:
         """
         view, notebook = self._chain.view, self._inbox.notebook
         validators = set(view.active_validators) - view.discredited
-        if self._seeing is None:
+        if self._confirmers_of is None:
             return validators
-        present = {*notebook.leaves, *notebook.effective_leaves(), *self._seeing(view.sealed_transcript)}
-        return validators & present
+        with_leaf = {*notebook.leaves, *notebook.effective_leaves()}  # received here, or fixed on the ledger
+        return validators & {*with_leaf, *self._confirmers_of(view.sealed_transcript)}
 
     def while_scored(self) -> None:
-        """Repeat both sets for those who lack them; propose evidence and send the certificate (step 3)."""
+        """Propose the evidence and send the certificate (step 3).
+
+        First repeat the sealed leaves and the anchored commitments, for members that lack them.
+        """
         self._publish_from_journal(SEAL, self._chain.view.opened_at, SEALED_SET)
         self._publish_from_journal(ANCHOR, self._chain.view.sealed_transcript, "anchored set")
         if self._timing.may_propose():
@@ -273,7 +295,13 @@ class Relayer:
         entry = self._signing.remembered(acknowledged(leaf.index), view.opened_at, lambda: fragment)
         leaf = read_evidence(entry).leaves[0]  # the member's first leaf, even if it has sent another since
         receipt = self._signing.signed(
-            Statement(view.round, self._chain.index, leaf.index, leaf.leaf, UNSIGNED)
+            Statement(
+                round=view.round,
+                signer=self._chain.index,
+                index=leaf.index,
+                subject=leaf.leaf,
+                signature=UNSIGNED,
+            )
         )
         self._inbox.notebook.take_receipt(receipt)
         self._publisher.publish_with_backoff(
@@ -296,7 +324,10 @@ class Relayer:
                 yield read_evidence(data).leaves[0]
 
     def _would_break_a_receipt(self) -> bool:
-        """Return whether an acknowledged leaf's signature has expired, as it can after a change of branch."""
+        """Return whether an acknowledged leaf's signature has expired, so that no seal can hold it.
+
+        That can happen after the chain has changed branch. A seal without the leaf would be a fault.
+        """
         return any(leaf.deadline <= self._chain.head for leaf in self._load_acknowledged_leaves())
 
     def _publish_from_journal(self, step: str, about: bytes, key: str) -> None:
@@ -306,7 +337,7 @@ class Relayer:
             self._publisher.publish_evidence(key, read_evidence(data))
 
     def _propose(self) -> None:
-        """Propose the evidence that this member has certified, else all that it has."""
+        """Propose the evidence whose outcome this node's validator has accepted, else all that is here."""
         proposal = self._validator.certified_evidence() or self._known_evidence()
         if proposal is not None and self._publisher.propose(proposal):
             self._reporter.report("propose")
@@ -323,13 +354,14 @@ class Relayer:
         have_all_revealed = notebook.scored is not None and scorers <= notebook.reveals.keys()
         if not have_all_revealed and self._timing.should_wait():
             return None
+        # The evidence must open each update that f + 1 validators, and so an honest one, say they received.
         needed_openings = held_indices(self._chain.config, notebook.evidence())
         has_everything = have_all_revealed and notebook.sealed and needed_openings <= notebook.openings.keys()
         if not has_everything:
             self._listener.ask_validators()
         has_both_sets = notebook.scored is not None and notebook.sealed is not None
-        can_decide = self._chain.config.enough_reveals.is_met(notebook.reveals)
-        return notebook.evidence() if has_both_sets and can_decide else None
+        has_enough_scores = self._chain.config.enough_reveals.is_met(notebook.reveals)
+        return notebook.evidence() if has_both_sets and has_enough_scores else None
 
     def _send_certificate(self) -> None:
         """Send the certificate, once a quorum has signed the outcome that this node's validator computed."""
@@ -337,6 +369,7 @@ class Relayer:
         outcome = self._validator.outcome
         if outcome is None:
             return
+        # Validators sign the transcript that the ledger will have after this outcome.
         by_signer = self._inbox.notebook.signatures(certified_transcript(outcome, view.transcript))
         if not quorum(view.committee).is_met(by_signer):
             return
@@ -344,7 +377,7 @@ class Relayer:
         chosen = b"".join(list(by_signer.values())[: self._chain.config.quorum])
         entry = self._signing.remembered(SENT, view.transcript, lambda: chosen)
         signatures = [entry[at : at + SIGNATURE_BYTES] for at in range(0, len(entry), SIGNATURE_BYTES)]
-        manifest = outcome.manifest()
+        manifest = outcome.manifest()  # the outcome as a document; the ledger gets only hashes
         hashes = manifest.hash(), manifest.model, manifest.reputation_root
         mined = self._ledger.certify(self._signing.signer, outcome.round, *hashes, signatures)
         self._reporter.sent("certify", mined)

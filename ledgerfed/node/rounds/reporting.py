@@ -1,8 +1,9 @@
 """Reports what a node has done, and counts it, so that the node knows whether it is idle.
 
 Each report is a `Progress` with the name of a *step*, such as "commit" or "seal"; logs and the dashboard show
-them. A node's roles run at every step of its agent, so what merely lasts, such as a wait, is passed to
-`note`, which drops repeats. A *hindrance* is a lasting reason why the member's data do not reach the rounds.
+them. The node's loop, its *agent*, runs the same code many times in a round. So a state that merely lasts,
+such as a wait, is passed to `note`, which drops repeats. A *hindrance* is a lasting reason why the member's
+data do not reach the rounds; the constants from NO_UPDATE to HELD_BACK are its kinds.
 """
 
 from __future__ import annotations
@@ -20,12 +21,18 @@ EVER = "ever"
 """As `once_in` of `Reporter.note`: report it once while the node runs."""
 TOLD_EVERY = 1_000
 """After so many series, a few seconds of work, a node says how far it is."""
-NO_UPDATE, SIT_OUT, OLD_ROWS = "no update", "sit out", "old rows"
-"""The steps that say: the member may send nothing; its update has failed; its data cannot be read."""
-IN_DOUBT, ALL_SPENT = "in doubt", "all spent"
-"""After a restore: the node signs nothing in this round; its values may all have been in a sum."""
+NO_UPDATE = "no update"
+"""The member may send no update, as when it has too few rows."""
+SIT_OUT = "sit out"
+"""The member tried to make an update, and that failed."""
+OLD_ROWS = "old rows"
+"""The member's data cannot be read again, so the node goes on with those that it has."""
+IN_DOUBT = "in doubt"
+"""The node signs nothing in this round: its record of what it has signed may be incomplete."""
+ALL_SPENT = "all spent"
+"""After a restore from a backup: all earlier values may have been in a secure sum, and enter no other."""
 TERMS = "terms"
-"""The terms in force disclose more than the member has accepted."""
+"""The federation's rules in force disclose more than the member has accepted."""
 HELD_BACK = "held back"
 """The member sends updates, but not with all its cases."""
 _T = TypeVar("_T")
@@ -68,20 +75,24 @@ class Reporter:
         self._on_progress = on_progress
         self.actions_taken = self.reports = self.repeats = 0
         self.hindrances: dict[str, tuple[int, str]] = {}
-        self._last_noted: dict[tuple[str, str], object] = {}
+        self._last_noted: dict[tuple[str, str], object] = {}  # by step and detail: the block, or `once_in`
         self._queued: deque[tuple[str, str]] = deque()
 
     @property
     def sits_out(self) -> dict[str, object] | None:
-        """The `round` in which the node sent no update and `why`, or None. It `waits` if that is no fault."""
+        """The `round` since which the node sends no update and `why`, or None if nothing hinders it.
+
+        The key `waits` is added if that is no fault: the reason is an `Awaited`, as when new data have yet to
+        come.
+        """
         for kind in (TERMS, NO_UPDATE, IN_DOUBT, SIT_OUT):
             if kind in self.hindrances:
-                number, why = self.hindrances[kind]
+                first_round, why = self.hindrances[kind]
                 if not isinstance(why, Awaited):
-                    return {"round": number, "why": why}
+                    return {"round": first_round, "why": why}
                 if ALL_SPENT in self.hindrances:
-                    return {"round": number, "why": f"{self.hindrances[ALL_SPENT][1]}; {why}"}
-                return {"round": number, "why": why, "waits": True}
+                    return {"round": first_round, "why": f"{self.hindrances[ALL_SPENT][1]}; {why}"}
+                return {"round": first_round, "why": why, "waits": True}
         return None
 
     def hindered(self, kind: str, why: str) -> None:
@@ -120,9 +131,10 @@ class Reporter:
             self.report(*self._queued.popleft())
 
     def note(self, step: str, detail: str, once_in: object = None) -> None:
-        """Report an obstacle once per block, or `once_in` a round (its transcript) or EVER.
+        """Report an obstacle, unless it is a repeat; otherwise a waiting node would count as busy.
 
-        Otherwise a waiting node would count as busy.
+        By default it is reported once in each block. With `once_in` it is reported again only when that value
+        changes or a round begins: pass the hash that identifies the round, or EVER for a single report.
         """
         if step == NO_UPDATE:  # it may hold again, long after it was reported
             self.hindered(step, detail)

@@ -8,12 +8,13 @@ Rules (ADR 24):
 - the node's task says what is new data, such as new rows; a node that may send no update takes no part;
 - a node with new data publishes its leaf. One without joins in once f + 1 others have published theirs in
   this round ("called" for it), so that f hostile members cannot make the others spend gas;
-- from contract 3 on, a round that nobody sealed in time is *idle*: leaves wait in it until it can be sealed.
+- from version 3 of the contract on, a round that nobody sealed in time is *idle*: leaves wait in it until it
+  can be sealed.
 
-On earlier contracts such a round must be aborted first. So must one in which a node that was restored from a
-backup may not sign:
-- it stays open until a node has new data. That node aborts it, so that the next round begins with a full
-  window; the same new data does so once;
+On earlier contracts such a round must be aborted before another can begin. So must an idle round in which a
+node may not sign, because it was restored from a backup. In these two cases the node's agent asks `reopens`:
+- the round stays open until a node has new data. That node aborts it, so that the next round begins with a
+  full window. The same new data cause only one abort;
 - if more than f members had published leaves, the round failed for another reason: it is repeated after a
   pause that grows with each failure;
 - an announced *epoch*, a change of members or rules, begins between two rounds, so it is a reason to abort.
@@ -40,7 +41,15 @@ LONGEST_PAUSE: Final = 16
 
 
 class NewData:
-    """Acts on the new data of a node's task, and on the leaves of the others."""
+    """Acts on the new data of a node's task, and on the leaves of the others.
+
+    Args:
+        chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
+        inbox: has the leaves that have arrived in this round, by member (`notebook.leaves`).
+        signing: the node's journal on disk; `recalled` loads what the node has signed.
+        reporter: tells the member why the node joins or sends nothing.
+        task: says whether there are new data (`news`), and enough for an update (`may_send`).
+    """
 
     def __init__(
         self, chain: ChainView, inbox: Inbox, signing: Signing, reporter: Reporter, task: NodeTask
@@ -73,7 +82,7 @@ class NewData:
         return True
 
     def occasion(self) -> object:
-        """Return a value that changes with further new data, and when the others call for the round."""
+        """Return a value that changes when a failed fit is worth another try: new data, or others' calls."""
         return self._newest_data, self._others_call()
 
     def reopens(self) -> bool:

@@ -54,7 +54,7 @@ class Signing:
         self._transport = transport
         self.signer = signer
         self.silent = False
-        self._cached_entries: dict[tuple[int, str], bytes | None] = {}
+        self._cached_entries: dict[tuple[int, str], bytes | None] = {}  # by round and name; None: no entry
 
     def begin_round(self) -> None:
         """Drop the cached journal entries."""
@@ -76,7 +76,8 @@ class Signing:
             if self.silent:
                 raise SilentError(f"round {self._chain.view.round}: this node signs nothing new")
             data = make()
-            if self._transport.has_twin:  # after `make`, which may train for a long time
+            # A twin is another process with this key. Ask after `make`, which may train for a long time.
+            if self._transport.has_twin:
                 raise SilentError("another process uses this node's key")
             self.record(step, about, data, round_number)
         return data
@@ -97,11 +98,11 @@ class Signing:
         return self._cached_entries[key]
 
     def restored(self) -> Restored | None:
-        """Return when the journal was last restored from a backup, None if it never was."""
+        """Return the mark of the journal's last restore from a backup, with its round; None without one."""
         return self.journal.restored(self._chain.view.round)
 
     def signed(self, item: Signed) -> Signed:
-        """Return a commitment to an update or to scores, or a receipt, with this node's signature on it."""
+        """Return a commitment to an update or to scores, or a receipt for one, signed with this key."""
         return replace(item, signature=self.signer.sign_digest(digest_of(self._chain.view, item)))
 
     def secret_salt(self, purpose: str) -> bytes:
@@ -111,6 +112,7 @@ class Signing:
         deterministic (RFC 6979), so the salt need not be stored.
         """
         view = self._chain.view
+        # Chain and contract, the round's number, and the transcript at which the round opened.
         this_round = view.federation.words() + word(view.round) + view.opened_at
         return keccak(self.signer.sign_digest(keccak(b"ledgerfed salt " + purpose.encode() + this_round)))
 

@@ -1,4 +1,7 @@
-"""A node's task while its member's data must not be used, or cannot be: the node still certifies and votes.
+"""Replaces a node's task while its member's data must not be used, or cannot be.
+
+The *task* makes the member's updates and scores from its data. A stand-in makes neither. The node goes on
+with all that needs no data: it follows the chain, checks and signs the outcomes of rounds, and votes.
 
 Internal: it may change in any release.
 """
@@ -22,24 +25,29 @@ class StandIn(NodeTask):
 
     def __init__(self, node: NodeContext, why: str) -> None:
         self._node, self._why = node, why
+        # Members that train a network (its updates have shards) tell each other how long to wait for them.
         self.pacing = Pacing(node) if scheme_of(node.chain.config).has_shards else None
-        node.consenting.is_withheld = lambda: True
+        node.consenting.is_withheld = lambda: True  # the node then skips all that would disclose data
 
     def follow(self) -> None:
+        """Keep the reason in the node's status, and tell the others not to wait for training or scores."""
         self._node.reporter.hindered(NO_UPDATE, self._why)
         if self.pacing is not None:
             self.pacing.follow(Pace(is_out=True), Pace(is_out=True))
 
     def update(self, start: RoundStart) -> NoReturn:
+        """Raise NotFoundError, which the node reports as a reason to wait."""
         del start
         raise NotFoundError(self._why)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> NoReturn:
+        """Raise NotFoundError, as `update` does."""
         del index, given, held
         raise NotFoundError(self._why)
 
     def news(self) -> None:
-        return None
+        """Return None: there are no new data that could start a round."""
+        return
 
     def may_send(self) -> bool:
         return False
@@ -49,7 +57,7 @@ class StandIn(NodeTask):
 
 
 class _HiddenStandIn(StandIn, ModeSteps):
-    """Holds no shares."""
+    """The stand-in under secure aggregation. Its extra steps do nothing: it holds no secret shares."""
 
 
 def stand_in(node: NodeContext, why: str) -> StandIn:

@@ -1,11 +1,15 @@
-"""The members' signed statements: each node publishes its own and stores the others' (ADR 42).
+"""Ties each member's signed statement to its updates: a node publishes its own, and stores the others'.
+
+A *statement* is a member's optional declaration of its purpose, data and responsible people (ADR 42). In each
+round a member commits to its update by a salted hash, its *leaf*, and later reveals update and salt in an
+*opening*. The salt is made from the statement, so a certified round proves which statement was in force.
 
 Rules:
-- a leaf's salt is the hash of the member's newest statement and a secret; without a statement it is a secret;
-- the two parts of the salt are published with the opening, never before: until then the salt hides the
-  update;
-- only the statement that another member's opened leaf binds is stored, so nobody can fill the disk with more
-  than one statement a round.
+1. The salt is the hash of the *binding*: the hash of the member's newest statement, followed by a secret.
+   Without a statement, the salt is that secret.
+2. The binding is published with the opening, never before: until then the salt hides the update.
+3. Only the statement that another member's opened leaf binds is stored, so nobody can fill the disk with more
+   than one statement a round.
 """
 
 from __future__ import annotations
@@ -32,9 +36,18 @@ if TYPE_CHECKING:
 
 
 class Statements:
-    """The members' statements that are bound by their leaves.
+    """Makes the salt of this node's leaf, publishes its binding, and stores the others' statements.
 
-    `own` returns the member's newest signed statement in bytes; empty if it has signed none.
+    Args:
+        chain: has this member's index and the federation's rules.
+        inbox: holds the verified messages (the *notebook*) of this round and of the last.
+        signing: the node's key, from which the secret is derived; it is the same after a restart.
+        publisher: sends a message once, and again if the round stalls; it is then "due".
+        fetcher: gets a statement from a peer by its hash.
+        reporter: tells the member of a statement with a wrong signature.
+        transport: brings the others' bindings.
+        blobs: the store from which any peer can fetch bytes by their hash.
+        own: returns the member's newest signed statement; empty if it has signed none.
     """
 
     def __init__(
@@ -57,13 +70,13 @@ class Statements:
         self._reporter = reporter
         self._transport = transport
         self._blobs = blobs
-        self._own = own
-        self._early: dict[int, bytes] = {}
+        self._own_statement = own
+        self._waiting_bindings: dict[int, bytes] = {}  # each member's newest, until its opening is here
         self._transport.subscribe(STATEMENT, self._chain.index)
 
     @classmethod
     def of(cls, node: NodeContext, statement: Callable[[], bytes]) -> Statements:
-        """Return this role in a node, with those of the shared parts that it uses."""
+        """Return the statements of a node, wired to the node's shared parts."""
         return cls(
             chain=node.chain,
             inbox=node.inbox,
@@ -78,44 +91,43 @@ class Statements:
 
     def salt(self) -> bytes:
         """Return the salt of this round's leaf; report a statement that is signed with another key."""
-        said = self._own()
-        if not said:
+        statement = self._own_statement()
+        if not statement:
             return self._signing.secret_salt("leaf")
         try:
-            MemberStatement.from_bytes(said).require_signed_by(self._signing.signer.address)
+            MemberStatement.from_bytes(statement).require_signed_by(self._signing.signer.address)
         except (InvalidValueError, VerificationError):
             self._reporter.report(
                 "note", "the member's statement is not signed with this node's key; sign it again"
             )
-        return keccak(self._binding())
+        return keccak(self._make_binding())
 
     def show(self, opening: Opening) -> None:
-        """Publish the parts of the opened leaf's salt, unless the member has signed a new statement."""
-        if (
-            not self._own()
-            or not self._publisher.is_due("statement")
-            or keccak(self._binding()) != opening.salt
-        ):
+        """Publish the binding behind the salt of this node's opening (rule 2)."""
+        if not self._own_statement() or not self._publisher.is_due("statement"):
             return
-        self._blobs.put(self._own())
-        self._blobs.put(self._binding())
-        self._publisher.publish_with_backoff(STATEMENT, "statement", self._binding())
+        if keccak(self._make_binding()) != opening.salt:  # the member has signed a new one since the leaf
+            return
+        self._blobs.put(self._own_statement())
+        self._blobs.put(self._make_binding())
+        self._publisher.publish_with_backoff(STATEMENT, "statement", self._make_binding())
 
     def listen(self) -> None:
-        """Store the statements that other members' opened leaves bind; a member's newest waits for that."""
+        """Receive the others' bindings; store each, and fetch its statement, once it is opened (rule 3)."""
         for message in self._transport.receive(STATEMENT, self._chain.index):
             if len(message.data) == BINDING_BYTES and message.sender < self._chain.config.capacity:
-                self._early[message.sender] = message.data
-        for member, binding in tuple(self._early.items()):
-            if self._is_bound(member, keccak(binding)):
-                self._blobs.put(self._early.pop(member))
-                self._fetcher.has(binding[: BINDING_BYTES // 2], MAX_STATEMENT_BYTES, member)
+                self._waiting_bindings[message.sender] = message.data
+        for member, binding in tuple(self._waiting_bindings.items()):
+            if self._has_opened_with(member, keccak(binding)):
+                self._blobs.put(self._waiting_bindings.pop(member))
+                statement_hash = binding[: BINDING_BYTES // 2]
+                self._fetcher.has(statement_hash, MAX_STATEMENT_BYTES, member)  # fetches it if it is missing
 
-    def _binding(self) -> bytes:
-        return binding_of(keccak(self._own()), self._signing.secret_salt("leaf"))
+    def _make_binding(self) -> bytes:
+        return binding_of(keccak(self._own_statement()), self._signing.secret_salt("leaf"))
 
-    def _is_bound(self, member: int, salt: bytes) -> bool:
+    def _has_opened_with(self, member: int, salt: bytes) -> bool:
         """Return whether a member opened a leaf with this salt in this round or the one before."""
-        pages = (self._inbox.notebook, self._inbox.last_notebook)
-        openings = [page.openings.get(member) for page in pages if page is not None]
+        notebooks = (self._inbox.notebook, self._inbox.last_notebook)
+        openings = [notebook.openings.get(member) for notebook in notebooks if notebook is not None]
         return any(opening is not None and opening.salt == salt for opening in openings)

@@ -1,12 +1,20 @@
-"""When an agent takes its next step, unless a message wakes it: at a block that may give it something to do.
+"""Decides when a node takes its next step, unless a message wakes it first.
+
+In a *step*, the node's *agent* reads the chain and its messages, and does what is due. Deadlines are counted
+in blocks, so the schedule asks the chain's connection to wake the agent at the next block that may matter.
+
+A round has the phases open, sealed and scored, each with a *window* of blocks. The first two begin with a few
+blocks for *objections*, which last until the block `view.end`: a member may challenge the last round's
+certificate, or add its commitment (*leaf*) if the seal left it out.
 
 Rules:
-- a block with a transaction wakes every agent. In a round, a validator also counts the empty ones; any other
-  member only those of a window to object, and enough to repeat a lost message;
-- in a challenge window, every block wakes a member that could not check the certificate, or holds a proof;
-- timers are for what no event announces: a step is due after IN_ROUND seconds, or else after AT_REST polls,
-  and the member's files are looked at once a poll;
-- on a connection that cannot tell of blocks, each poll is a step.
+1. A block with a transaction wakes every agent. In a round, empty blocks also wake a validator; any other
+   member only during objections, and often enough to repeat a lost message.
+2. While a certificate can be challenged, every block wakes a member that could not check it, or that holds a
+   proof of a fault.
+3. Timers are for what no event announces: a step is due after IN_ROUND seconds in a round, and else after
+   AT_REST polls. A *poll* is the interval at which the member's files are looked at.
+4. On a connection that cannot tell of blocks, each poll is a step, and polls are more frequent in a round.
 """
 
 from __future__ import annotations
@@ -25,27 +33,44 @@ from ledgerfed.released import keep_released
 from ledgerfed.transport.crowd import crowd_factor
 
 SHORTEST_PAUSE: Final = 0.1
+"""However fast the chain is, polls are so many seconds apart, unless the node's own interval is shorter."""
 POLLS_A_BLOCK: Final = 3
+"""In a round, a node that must poll does so this often in a block's time."""
 IN_ROUND: Final = 1.0
+"""The seconds between two steps in a round, if nothing wakes the agent."""
 AT_REST: Final = 5
+"""The polls between two steps outside a round, if nothing wakes the agent."""
 GATHERING_SECONDS: Final = 15.0
-"""A round counts as under way for so long after a leaf has come: too few members may have new data."""
+"""An open round counts as under way only for so long after a leaf has come: too few may have new data."""
 QUIET_PARTS: Final = 6
-"""With shards, phases can be long: there the pause grows to this part of the time since anything happened."""
+"""A network's phases can be long: there the pause grows to this part of the time since anything happened."""
 FAR: Final = 48
-"""After so many blocks an agent reads the chain in any case, while its connection still has them."""
+"""After so many blocks an agent reads the chain in any case, while its connection still has them cached."""
 
 
 def hurried_pause(config: FederationConfig, poll: float) -> float:
     """Return the seconds between two polls during a round, `poll` at most.
 
-    The block time follows from the commit window, which the founding has made 40 seconds long.
+    The founding sizes the open phase's window to last `WINDOWS.commit` seconds. Dividing these by its blocks
+    gives the block time.
     """
     return min(poll, max(SHORTEST_PAUSE, WINDOWS.commit / config.windows.commit / POLLS_A_BLOCK))
 
 
 class StepSchedule:
-    """Says when the next step of an agent is due; `has_news` asks the member's files."""
+    """Says when the next step of an agent is due.
+
+    Args:
+        agent: the node's agent; `agent.view` is the contract's state as of its last step.
+        poll: the seconds of a poll.
+        has_news: returns whether the member's files have new data.
+        clock: returns the time in seconds.
+
+    Attributes:
+        has_unsent_data: whether new data were left after the last step, as at a node whose last round is
+            over. They then cause no further step at once.
+        is_watching: whether the chain's connection will wake the agent; otherwise the node polls.
+    """
 
     def __init__(
         self,
@@ -54,84 +79,116 @@ class StepSchedule:
         has_news: Callable[[], bool] = lambda: False,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._agent, self._has_new_data, self._clock = agent, has_news, clock
-        self._poll, self._hurried = poll, hurried_pause(agent.node.chain.config, poll)
+        self._agent = agent
+        self._has_new_data = has_news
+        self._clock = clock
+        self._poll = poll
+        self._poll_in_round = hurried_pause(agent.node.chain.config, poll)
+        now = clock()
+        self._stepped_at = now
+        # The members whose messages of this phase have come, and when that list last changed.
         self._heard: list[int] = []
-        self._heard_at = self._stepped = self._seen_at = clock()
-        self._seen = self._happened()
-        self._watched = self._woken_after = -1
-        self.has_unsent_data = self.is_watching = False
+        self._heard_at = now
+        # How far a network's round has come, and when that last changed.
+        self._progress = self._round_progress()
+        self._progress_at = now
+        self._watched_block = -1  # the newest block at the last step
+        self._woken_after_block = -1  # the same, once the connection has woken the agent
+        self.has_unsent_data = False
+        self.is_watching = False
 
     def record_step(self) -> None:
         """Note that the agent has taken a step, and have the chain wake it for the next."""
-        agent, view = self._agent, self._agent.view
-        self._stepped, heard = self._clock(), agent.heard()
-        self.has_unsent_data = self._has_new_data()  # such as a node whose last round is over
+        agent, view, ports = self._agent, self._agent.view, self._agent.node.ports
+        self._stepped_at = self._clock()
+        heard = agent.heard()
+        self.has_unsent_data = self._has_new_data()
         if heard != self._heard:
-            self._heard, self._heard_at = heard, self._stepped
-        if (happened := self._happened()) != self._seen:
-            self._seen, self._seen_at = happened, self._stepped
-        has_got_on = view.block != self._woken_after  # else the same block would wake it over and over
-        self._watched, self._woken_after, ports = view.block, -1, agent.node.ports
+            self._heard, self._heard_at = heard, self._stepped_at
+        progress = self._round_progress()
+        if progress != self._progress:
+            self._progress, self._progress_at = progress, self._stepped_at
+
+        # An agent that was woken and read no newer block polls once; else that block would wake it for ever.
+        was_woken_in_vain = view.block == self._woken_after_block
+        self._watched_block, self._woken_after_block = view.block, -1
         is_in_round = self._is_in_round()
-        self.is_watching = has_got_on and ports.ledger.watch(
-            view.block, self._due_block(), self._wake, is_idle=not is_in_round
-        )
+        if was_woken_in_vain:
+            self.is_watching = False
+        else:  # `watch` calls `_wake` at the due block, or at an earlier one with a transaction
+            self.is_watching = ports.ledger.watch(
+                view.block, self._due_block(), self._wake, is_idle=not is_in_round
+            )
+        # A message that is only a repeat need not wake an agent that steps soon anyway.
         ports.transport.let_repeats_wait(agent.index, wait=self.is_watching and is_in_round)
 
     looked = record_step
     """Its name in the release 55f9e6c."""
 
     def pause(self) -> float:
-        """Return the seconds until the next step is due, 0 if it is."""
-        node, is_in_round = self._agent.node, self._is_in_round()
-        crowd = crowd_factor(len(self._agent.view.members))
+        """Return the seconds until the next step is due, 0 if it is (rules 3 and 4)."""
+        is_in_round = self._is_in_round()
         if not is_in_round and not self.has_unsent_data and self._has_new_data():
             return 0.0
-        if not self.is_watching:
-            between = min(max(self._hurried, self._quiet()), self._poll) if is_in_round else self._poll
-        elif is_in_round or node.signing.silent:
-            between = min(IN_ROUND, self._poll) * crowd
+        crowd = crowd_factor(len(self._agent.view.members))  # 1, or more in a large federation
+        if not self.is_watching and is_in_round:
+            interval = min(max(self._poll_in_round, self._quiet_pause()), self._poll)
+        elif not self.is_watching:
+            interval = self._poll
+        elif is_in_round or self._agent.node.signing.silent:  # silent: it may not sign yet, as after a start
+            interval = min(IN_ROUND, self._poll) * crowd
         else:
-            between = AT_REST * self._poll * crowd
-        return max(0.0, self._stepped + between - self._clock())
+            interval = AT_REST * self._poll * crowd
+        return max(0.0, self._stepped_at + interval - self._clock())
 
     def _due_block(self) -> int:
+        """Return the block that wakes the agent even if it is empty (rules 1 and 2)."""
         agent, view = self._agent, self._agent.view
-        if view.contestable(view.block + 1) is not None and not agent.is_content():
+        can_be_challenged = view.contestable(view.block + 1) is not None
+        if can_be_challenged and not agent.is_content():  # rule 2
             return view.block + 1
+        repeat_blocks = max(1, view.window // PARTS)  # about when a lost message is sent again
         if not self._is_in_round():
-            is_counting = bool(self._heard) or self.has_unsent_data or not view.is_idle(view.block)
-            has_rounds = agent.node.chain.config.has_rounds
-            return view.block + (max(1, view.window // PARTS) if is_counting and has_rounds else FAR)
-        if agent.only_awaits_end():
+            # An *idle* round is one that has stayed open beyond its window.
+            may_have_duty = bool(self._heard) or self.has_unsent_data or not view.is_idle(view.block)
+            has_rounds = agent.node.chain.config.has_rounds  # a consortium's contract may only keep members
+            return view.block + (repeat_blocks if may_have_duty and has_rounds else FAR)
+        if agent.only_awaits_end():  # of the objections, and has none itself
             return view.end
-        if agent.node.chain.is_validator or (view.phase is not Phase.SCORED and view.block < view.end):
-            return view.block + max(1, int(min(self._quiet(), self._poll) / (POLLS_A_BLOCK * self._hurried)))
-        return view.block + max(1, view.window // PARTS)
+        if agent.node.chain.is_validator or self._may_object():
+            block_seconds = POLLS_A_BLOCK * self._poll_in_round
+            return view.block + max(1, int(min(self._quiet_pause(), self._poll) / block_seconds))
+        return view.block + repeat_blocks
 
     def _wake(self) -> None:
-        self._woken_after = self._watched
+        """Wake the agent; the chain's connection calls this."""
+        self._woken_after_block = self._watched_block
         self._agent.node.ports.transport.wake(self._agent.index)
 
     def _is_in_round(self) -> bool:
+        """Return whether leaves are arriving, the round is sealed, or new members or rules are announced."""
         view = self._agent.view
         patience = GATHERING_SECONDS * crowd_factor(len(view.members))
-        gathers = bool(self._heard) and self._clock() - self._heard_at < patience
-        return gathers or view.phase is not Phase.OPEN or view.next_epoch is not None
+        are_leaves_arriving = bool(self._heard) and self._clock() - self._heard_at < patience
+        return are_leaves_arriving or view.phase is not Phase.OPEN or view.next_epoch is not None
 
-    def _quiet(self) -> float:
-        """Return the pause that a long phase allows; none while a window to object is open: it is short."""
+    def _may_object(self) -> bool:
+        """Return whether the phase's blocks for objections are still running."""
         view = self._agent.view
-        may_object = view.phase is not Phase.SCORED and view.block < view.end
-        return 0.0 if self._seen is None or may_object else (self._stepped - self._seen_at) / QUIET_PARTS
+        return view.phase is not Phase.SCORED and view.block < view.end
 
-    def _happened(self) -> object | None:
-        """Return a value that changes with each piece of a round; None for a scheme without shards."""
+    def _quiet_pause(self) -> float:
+        """Return the seconds of pause that a network's long phase allows; 0 during the short objections."""
+        if self._progress is None or self._may_object():
+            return 0.0
+        return (self._stepped_at - self._progress_at) / QUIET_PARTS
+
+    def _round_progress(self) -> object | None:
+        """Return a value that changes with each message of a network's round; None for any other task."""
         node = self._agent.node
-        if not scheme_of(node.chain.config).has_shards:
+        if not scheme_of(node.chain.config).has_shards:  # only a network's updates travel in parts
             return None
-        notebook = node.inbox.notebook
+        notebook = node.inbox.notebook  # the round's verified messages, by kind
         pieces = len(notebook.leaves) + len(notebook.openings) + len(notebook.commitments)
         return node.chain.view.transcript, pieces, len(notebook.reveals), len(notebook.certificates)
 

@@ -1,4 +1,8 @@
-"""Makes a node's task from its member's summands; `node.rounds.secure` is imported only then.
+"""Makes the task of a node whose rounds add up the members' vectors, in the federation's privacy mode.
+
+The member's side, its `Summands`, is the same in both modes: it turns the member's data into a vector. Under
+secure aggregation `NodeSums` hides that vector, and otherwise `OpenSums` publishes it. Each is imported only
+when a node needs it.
 
 Internal: it may change in any release.
 """
@@ -13,7 +17,7 @@ from ledgerfed.node.rounds.task import NodeTask, Summands, TaskMaker
 
 
 def summing(summands: Callable[[NodeContext], Summands]) -> TaskMaker:
-    """Return what makes the task of a node that adds these summands to sums, in its privacy mode."""
+    """Return a function that makes a node's task from its shared parts; it calls `summands` once."""
 
     def make_task(node: NodeContext) -> NodeTask:
         if mode_of(node.chain.config).hides_updates:

@@ -62,7 +62,8 @@ class NodeTask(ABC):
         """Return the scores that validator `index` gives, one for each possible member, by index.
 
         `given` has the round's base model and updates; `held` are the members whose updates have arrived.
-        A score is a fixed-point number in which 65536 stands for 1; `protocol.score` has two special values.
+        A score is a fixed-point number in which 65536 stands for 1; `protocol.score` has two special values,
+        for an update that has not arrived and for one that fails the validators' checks.
 
         Raises:
             PendingError: they are not ready yet.
@@ -70,7 +71,7 @@ class NodeTask(ABC):
 
     @abstractmethod
     def news(self) -> object | None:
-        """Return None unless a round is worth its gas; else a value that changes with further new data.
+        """Return None if no new data justify a round's cost; else a value that changes with further data.
 
         A task that takes part in every round returns the chain view's `opened_at`, the hash that identifies
         the open round.
@@ -105,7 +106,10 @@ class NodeTask(ABC):
         return
 
     def release(self, opening: Opening, payload: bytes) -> None:
-        """Let peers pull the shards of the update that this node now reveals, whose bytes are `payload`."""
+        """Let peers pull the shards of the update that this node now reveals.
+
+        `payload` is the update's bytes, and `opening` the message that reveals it.
+        """
         del opening, payload
 
     def is_finished(self) -> bool:
@@ -129,7 +133,8 @@ TaskMaker = Callable[["NodeContext"], NodeTask]
 class OwnRows:
     """The rows from which a member answers all sums of a study with a fixed list of members (a *roster*).
 
-    The node's journal keeps their digest, and the node gives no further answer if the rows change.
+    The difference of two totals would show a row that has changed between them. So the node's journal on disk
+    keeps the rows' digest, and the node gives no further answer if they change.
 
     Attributes:
         digest: the hash of the rows.
@@ -147,7 +152,7 @@ class OwnRows:
 
 
 class Schedule(Protocol):
-    """Says when values that have been in sums are summed again."""
+    """Says when values that have been in sums are summed again; `start` is what the member knows by then."""
 
     def is_due(self, start: SumStart) -> bool:
         """Return whether all members have a reason for the next sum."""
@@ -190,7 +195,7 @@ class EveryRound(NodeTask):
 
     def update(self, start: RoundStart) -> Update | VectorUpdate:
         update = self._task.update(start)
-        if not is_honest(self._task):
+        if not is_honest(self._task):  # a simulated attacker sends whatever it has made
             return update
         return unless_refused(start, update)  # raises if the validators' checks would reject the update
 
@@ -198,4 +203,4 @@ class EveryRound(NodeTask):
         return self._task.scores(index, given, held)
 
     def news(self) -> object:
-        return self._chain.view.opened_at
+        return self._chain.view.opened_at  # differs in every round

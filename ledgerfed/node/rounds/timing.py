@@ -1,11 +1,14 @@
 """Decides when it is a member's turn to act, and how long a node waits for slow members.
 
-Time is counted in blocks. A round has three phases, each ended by one transaction and limited by a *window*:
+Time is counted in blocks: `chain.head` is the newest, and `chain.view` the contract's state. In a round,
+members commit to their updates, reveal them, and a committee of *validators* scores them and signs the
+outcome (the *certificate*). Its three phases are each ended by one transaction, and limited by a *window*:
 
-- open, until the members' commitments are sealed. Its window begins at `view.end`, when the last certificate
-  can no longer be challenged. After the window the round is *idle*: it waits, and can still be sealed;
-- sealed, until the validators' commitments to their scores are anchored. Its window begins at `view.end`,
-  when no member can add its commitment any more;
+- open, until the root of the members' commitments is written (*sealed*). Its window begins at the block
+  `view.end`, when the last certificate can no longer be challenged. After the window the round is *idle*: it
+  waits, and can still be sealed;
+- sealed, until the root of the validators' commitments to their scores is written (*anchored*). Its window
+  begins at `view.end`, when no member can add its commitment any more;
 - scored, until the certificate. Here `view.end` is the window's last block.
 
 The committee's members take turns to send these transactions. The one of rank 0, the *relayer*, acts first.
@@ -30,7 +33,7 @@ class Timing:
 
     Attributes:
         quorum_since: the block from which on more than two thirds of the committee are here; the newest block
-            while too few are.
+            while too few are. `node.rounds.witnesses` sets it.
     """
 
     def __init__(self, chain: ChainView, inbox: Inbox) -> None:
@@ -59,21 +62,22 @@ class Timing:
         return self.relays_from() <= chain.head < chain.view.end + chain.view.window
 
     def relays_from(self, index: int | None = None) -> int:
-        """Return the block from which on `index` (this node) may end a phase that is not idle."""
+        """Return the block from which on member `index` (by default this one) may seal or anchor."""
         window, rank = self._chain.view.window, self._chain.rank(index)
         wait = 0 if rank == 0 else min(window // 2 + rank - 1, window - 1)
         return self._chain.view.end + wait
 
     def may_propose(self, index: int | None = None) -> bool:
-        """Return whether `index` (this node) may now propose evidence and send the certificate.
+        """Return whether member `index` (by default this one) may now propose, and send the certificate.
 
-        The member that anchored the scores may at once; the others follow one by one after a quarter of the
-        window, so that two proposals seldom compete.
+        A proposal is the set of messages from which validators compute the outcome. The member that anchored
+        the scores may send it at once; the others follow one by one after a quarter of the window, so that
+        two proposals seldom compete.
         """
         return self._chain.head >= self.proposes_from(index)
 
     def proposes_from(self, index: int | None = None) -> int:
-        """Return the block from which on `index` (this node) may propose."""
+        """Return the block from which on member `index` (by default this one) may propose."""
         chain = self._chain
         window, rank = chain.config.windows.certify, chain.rank(index)
         patience = window // 4
@@ -99,7 +103,7 @@ class Timing:
             start, window = self._scored_block(), chain.config.windows.certify
         else:
             start, window = chain.view.end, chain.view.window
-        lateness = self._receives_since() - start
+        lateness = self._receives_since() - start  # negative if the node was ready before the window began
         patience = window * eighths // 8
         if self.is_idle():
             wait = lateness + patience
@@ -107,9 +111,8 @@ class Timing:
             wait = min(max(0, lateness), window // 2) + patience
         else:
             longest = window - 1 - window // spare
-            if (
-                chain.config.roster and spare == SPARE
-            ):  # a sum over a fixed roster needs every member's update
+            is_wait_for_updates = spare == SPARE
+            if chain.config.roster and is_wait_for_updates:  # a sum over a fixed list of members needs all
                 wait = longest
             else:
                 wait = min(max(0, lateness, self.quorum_since - start) + patience, longest)
@@ -127,7 +130,7 @@ class Timing:
         chain = self._chain
         if chain.view.phase is Phase.SEALED and self._inbox.notebook.sealed is None:
             return chain.head
-        phase = chain.view.opened_at, chain.view.phase
+        phase = chain.view.opened_at, chain.view.phase  # `opened_at` is the hash that identifies the round
         if self._receiving_since is None or self._receiving_since[0] != phase:
             self._receiving_since = phase, chain.head
         return self._receiving_since[1]

@@ -11,6 +11,9 @@ This commit-reveal keeps a member from copying another's update, or adapting its
    values that hash to the leaf. It waits until other validators see the same seal, because a dishonest chain
    endpoint could make one up to learn the update early.
 
+The round is *open* during step 1, *sealed* from the seal on, and *scored* once the validators (the committee)
+have committed to their scores of the updates. Each phase has a *window*, a number of blocks.
+
 Payload, leaf and opening are written to the node's *journal* on disk before anything is sent, so a node that
 restarts never commits to a second update. Entries are filed under `opened_at`, the hash of the ledger's
 history when the round opened. Messages travel as *fragments* of the round's evidence document, and the
@@ -70,18 +73,19 @@ class Trainer:
     The agent calls the method of the round's phase again and again; each call does only what is still due.
 
     Attributes:
-        _chain: the ledger's state as the node last read it.
+        _chain: the ledger's state as the node last read it (`view`), and the newest block (`head`).
         _inbox: holds the round's notebook.
         _timing: says how long to wait for other members.
-        _signing: the node's key and journal.
-        _publisher: sends a message once, and repeats it if the round stalls.
+        _signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.
+        _publisher: sends a message once, and again if the round stalls; it is then "due".
         _archive: fetches the models and outcomes of certified rounds.
         _reporter: tells the member what the node does.
         _ledger: sends transactions.
         _blobs: the store from which any peer can fetch bytes by their hash.
         _task: makes the update from the member's data.
         _witnesses: knows whether other validators see the same seal.
-        _statements: makes the leaf's salt, which also binds the member's signed statement, if it has one.
+        _statements: makes the leaf's salt. If the member has signed a statement on its purpose and data,
+            the salt binds that too.
         _sat_out: `opened_at` and the occasion of the last attempt that gave no update.
         _reported_failure: `opened_at` and the reason last reported for that, so that it is not repeated.
         before_opening: does what secure aggregation needs before the opening.
@@ -144,7 +148,7 @@ class Trainer:
             return
         try:
             fragment = read_evidence(self._signing.remembered(COMMIT, opened_at, self._make_commitment))
-        except (FitError, InvalidValueError) as error:  # no fit, or one that the gates would refuse
+        except (FitError, InvalidValueError) as error:  # no fit, or one that validators' checks would reject
             self._sat_out = opened_at, occasion
             if self._reported_failure != (opened_at, str(error)):
                 self._reported_failure = opened_at, str(error)
@@ -152,7 +156,8 @@ class Trainer:
             return
         leaf = fragment.leaves[0]
         if leaf.deadline < self._chain.view.leaf_deadline:
-            # on another branch of the chain the round opened later; signing a leaf twice is no equivocation
+            # The signature expires too early: on this branch of the chain the round opened later. It is no
+            # fault to sign the same leaf again.
             leaf = self._sign_leaf(leaf.leaf)
         if self._publisher.publish_evidence(LEAF, self._inbox.notebook.fragment(leaves=(leaf,))):
             self._reporter.report("commit", to_hex(leaf.leaf))
@@ -169,12 +174,13 @@ class Trainer:
         if commitment is None or view.seal is None:
             return
         leaf = commitment.leaves[0].leaf
-        if self._chain.head >= view.end:  # the force window is over
+        force_window_end = view.end
+        if self._chain.head >= force_window_end:
             self.while_scored()
         elif self._leaf_on_ledger() != leaf:
             # The ledger has only the root. Half the window is for the relayer's list of the sealed leaves to
             # come, the other half for the transaction.
-            is_surely_left_out = self._inbox.notebook.sealed is not None
+            is_surely_left_out = self._inbox.notebook.sealed is not None  # that list has come
             half_time = view.seal.at.block_number + self._chain.config.windows.force // 2
             if is_surely_left_out or self._chain.head >= half_time:
                 self._force(view.seal, leaf)
@@ -201,7 +207,7 @@ class Trainer:
             self._publisher.publish_once(PAYLOAD, "payload", payload)
         if self._publisher.publish_evidence("opening", self._inbox.notebook.fragment(openings=(opening,))):
             self._reporter.report("open", to_hex(opening.update_hash))
-        self._statements.show(opening)
+        self._statements.show(opening)  # lets others check which statement the salt binds
 
     def has_answered(self) -> bool:
         """Return whether the node has committed in this round, or has found that it sits the round out."""
@@ -222,7 +228,7 @@ class Trainer:
         """Return whether other members confirm the seal and that nobody can commit any more."""
         if self._witnesses.confirm_seal():
             return True
-        if not self._timing.should_wait(eighths=1):
+        if not self._timing.should_wait(eighths=1):  # an eighth of the window has passed
             self._witnesses.warn("the update stays closed", self._witnesses.of_seal().needed)
         return False
 
@@ -262,10 +268,10 @@ class Trainer:
         return _BOUND.pack(update.base_model, update.n_samples) + write_payload(update)
 
     def _fetch_base(self) -> tuple[GlobalModel, tuple[PastUpdate, ...]]:
-        """Return the global model to train from, and the updates of recent rounds.
+        """Return the global model to train from, and recent updates, which the new one must not repeat.
 
         For an eighth of the window, NotFoundError says that they have yet to come. After that, return the
-        newest model that can be had and that validators still accept as a base (gate V4), without updates.
+        newest model that can be had and is recent enough for validators to accept, without updates.
         """
         view = self._chain.view
         try:
@@ -279,7 +285,7 @@ class Trainer:
             raise
 
     def _fetch_last_manifest(self) -> Manifest | None:
-        """Return the last certified round's manifest; None if there is none, or it does not come in time."""
+        """Return the last certified round's outcome; None if there is none, or it does not come in time."""
         try:
             return self._archive.last(self._chain.view)
         except NotFoundError:

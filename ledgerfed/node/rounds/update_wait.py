@@ -1,14 +1,18 @@
-"""How long a validator waits for the shards of a round's updates.
+"""Decides how long a validator waits for the updates of a network, before it scores those that it has.
 
-A slow line cannot be told from a member that trickles on purpose, so both get time, and both a bound. Rules:
-1. The wait ends after TRANSFER_EIGHTHS of the score window, which a proposal sizes by the round's bytes.
+Such an update is large, and travels in parts (*shards*) within the *score window*, the blocks that validators
+have for scoring. A slow line cannot be told from a member that trickles on purpose, so both get time, and
+both a bound. Rules:
+1. The wait ends after TRANSFER_EIGHTHS eighths of the score window, which is sized by the round's bytes when
+   a study is proposed.
 2. While at most half of the updates are here, nothing else ends it: the slow line may be this validator's.
-3. From then on, an update is awaited while its shards arrive, and through an outage of OUTAGE.
-4. A member has **stalled** if none of its shards came for a PAUSE for each seat. In the next MEMORY rounds
-   its update is given up after such a pause. So is that of a member whose last update did not arrive, or that
-   is in quarantine.
+3. From then on, an update is awaited while its shards arrive, and through a silence shorter than OUTAGE.
+4. A member has *stalled* if none of its shards came for a *pause*: PAUSE for each validator. In the next
+   MEMORY rounds its update is given up after such a pause. So is that of a member whose update in the last
+   certified round did not arrive, or was rejected because of an earlier proven fault (quarantine).
 
-Pauses are in sixteenths of the commit window, which are 2.5 s by default.
+OUTAGE and the pauses are in sixteenths of the commit window, the blocks that members have to commit to their
+updates. By default a sixteenth is 2.5 s.
 
 Internal: it may change in any release.
 """
@@ -24,26 +28,37 @@ if TYPE_CHECKING:
     from ledgerfed.node.rounds.context import NodeContext
 
 TRANSFER_EIGHTHS: Final = 6
+"""The rest of the window is for scoring."""
 OUTAGE: Final = 36
-"""A minute, and half of one to connect again."""
+"""By default 90 s: a line that is down for a minute, and half a minute to connect again."""
 PAUSE: Final = 1
-"""A line of 1 Mbit/s carries one shard in it."""
+"""A line of 1 Mbit/s carries one shard in it, and every validator pulls from the same author."""
 SHORTEST_PAUSE: Final = 4
+"""The pause in a committee of up to four."""
 MEMORY: Final = 8
+"""For so many rounds a member that has stalled gets only a pause, and cannot cost an OUTAGE again."""
 
 
 class UpdateWait:
-    """Follows the progress of the missing updates, in blocks."""
+    """Follows the progress of the missing updates, in blocks. Members are named by their index."""
 
     def __init__(self, node: NodeContext) -> None:
         self._node = node
-        self._opened_at = b""
-        self._progress: dict[int, tuple[int, int]] = {}
-        self._stalled_in: dict[int, int] = {}
-        self._stalled_before: set[int] = set()
+        self._opened_at = b""  # the hash that identifies the round which the next two are about
+        self._progress: dict[int, tuple[int, int]] = {}  # by member: shards here, and the last one's block
+        self._stalled_before: set[int] = set()  # the members that get only a pause
+        self._stalled_in: dict[int, int] = {}  # the last round in which each member has stalled
 
     def goes_on(self, due: Collection[int], held: Collection[int]) -> bool:
-        """Return whether to wait for more of the `due` updates; NotFoundError: a manifest has not arrived."""
+        """Return whether to go on waiting.
+
+        Args:
+            due: the members that have committed to an update which counts in this round.
+            held: the members whose updates are here in full.
+
+        Raises:
+            NotFoundError: the outcome of the last certified round has not arrived.
+        """
         node, missing = self._node, set(due) - set(held)
         if not missing or not node.timing.should_wait(eighths=TRANSFER_EIGHTHS, spare=8):  # rule 1
             return False
@@ -56,23 +71,35 @@ class UpdateWait:
         outage = max(pause, config.windows.commit * OUTAGE // 16)
         is_awaited = False
         for index in missing:
-            silence = self._silence(index)
+            silence = self._measure_silence(index)
             if silence >= pause:
                 self._stalled_in[index] = node.chain.view.round
-            is_awaited |= silence < (pause if index in self._stalled_before else outage)  # rules 3 and 4
+            patience = pause if index in self._stalled_before else outage  # rules 4 and 3
+            if silence < patience:
+                is_awaited = True  # no early exit: the others' progress must be recorded too
         return is_awaited
 
     def _begin_round(self) -> None:
+        """Forget the last round's progress, and find the members that get only a pause (rule 4)."""
         view = self._node.chain.view
-        stalled = {index for index, number in self._stalled_in.items() if view.round - number <= MEMORY}
-        if (last := self._node.archive.last(view)) is not None:
-            stalled |= {v.index for v in last.verdicts if v.reason in (Reason.WITHHELD, Reason.QUARANTINED)}
-        self._opened_at, self._progress, self._stalled_before = view.opened_at, {}, stalled
+        stalled = {index for index, its_round in self._stalled_in.items() if view.round - its_round <= MEMORY}
+        last_outcome = self._node.archive.last(view)
+        if last_outcome is not None:
+            for verdict in last_outcome.verdicts:
+                if verdict.reason in (Reason.WITHHELD, Reason.QUARANTINED):
+                    stalled.add(verdict.index)
+        self._opened_at = view.opened_at
+        self._progress = {}
+        self._stalled_before = stalled
 
-    def _silence(self, index: int) -> int:
-        """Return for how many blocks no shard of a member's update has come."""
+    def _measure_silence(self, index: int) -> int:
+        """Record a member's progress, and return for how many blocks no shard of its update has come.
+
+        Blocks before this node and a quorum of validators could exchange updates do not count.
+        """
         node = self._node
         arrived = node.fetcher.shards.arrived(index)
         if index not in self._progress or arrived > self._progress[index][0]:
             self._progress[index] = arrived, node.chain.head
-        return node.chain.head - max(self._progress[index][1], node.timing.waits_since())
+        _, last_shard_block = self._progress[index]
+        return node.chain.head - max(last_shard_block, node.timing.waits_since())

@@ -71,7 +71,26 @@ under the transcript before the certificate; `SIGNED` the signature, under the t
 
 
 class Validator:
-    """Scores the opened updates, reveals the scores, decides the outcome and signs it."""
+    """Scores the opened updates, reveals the scores, decides the outcome and signs it.
+
+    The node's agent calls `while_sealed` once the ledger has fixed (*sealed*) the members' commitments to
+    their updates, the *leaves*. It calls `while_scored` once the score commitments are anchored. Both are
+    called again and again, and do only what is still due. Each phase has a *window*, a number of blocks.
+
+    Args:
+        chain: the ledger's state as last read (`view`), the newest block (`head`), and this member's `index`.
+        inbox: holds the proposals and the *notebook*, the round's messages that this node has verified; a
+            *fragment* is a message with some of them. `notebook.sealed` and `notebook.scored` are the sealed
+            leaves and the anchored commitments; each is None until the node knows that set.
+        timing: says whose turn it is, and whether to go on waiting for slow members.
+        signing: the key and the journal. `recalled` loads an entry; `remembered` loads or else creates it.
+        publisher: sends a message under a key, once, and again if the round stalls; it is then "due".
+        fetcher: gets updates and models by their hash, from the store or a peer.
+        reporter: tells the member what the node does.
+        blobs: the store from which any peer can fetch bytes by their hash.
+        task: scores updates on the member's data.
+        pacing: for a network, says how long to wait for updates; without it, a fraction of the window.
+    """
 
     def __init__(
         self,
@@ -120,7 +139,7 @@ class Validator:
 
     @property
     def outcome(self) -> Outcome | None:
-        """The outcome that this validator has certified for the present scored transcript, or None."""
+        """The outcome that this validator signs, or None; it lapses when the ledger's transcript changes."""
         return self._certified if self._scored_at == self._chain.view.transcript else None
 
     def certified_evidence(self) -> RoundEvidence | None:
@@ -139,7 +158,8 @@ class Validator:
     def while_sealed(self) -> None:
         """Score the updates and publish the commitment, once all have arrived or time is up (step 1)."""
         view = self._chain.view
-        # Nobody opens before `view.end`, and openings are checked against the list of sealed leaves.
+        # Until the block `view.end`, a member that the seal left out can still add its leaf, so nobody opens.
+        # After it, openings can be checked only against the list of sealed leaves.
         if self._chain.head < view.end or self._inbox.notebook.sealed is None:
             return
         try:
@@ -158,7 +178,7 @@ class Validator:
 
     def while_scored(self) -> None:
         """Reveal the scores, judge the proposals and sign the outcome (steps 2 to 4)."""
-        if self._scored_at != self._chain.view.transcript:
+        if self._scored_at != self._chain.view.transcript:  # another round, or the ledger has changed in it
             self._scored_at = self._chain.view.transcript
             self._outcomes = {}
             self._certified = None
@@ -178,13 +198,13 @@ class Validator:
         Under secure aggregation a validator never abstains: it waits for its shares, and then gives receipts.
         """
         config = self._chain.config
-        return config.is_unanimous and not config.has_sums
+        return config.is_unanimous and not config.has_sums  # two or three validators, judging single updates
 
     def _awaits_updates(self) -> bool:
         """Return whether an update that a member has committed to is missing, and there is time to wait."""
         if self._pacing is not None:  # a network's updates are awaited by how long they take to arrive
             return self._pacing.awaits_updates(self._held_updates())
-        leaves = self._inbox.notebook.effective_leaves()
+        leaves = self._inbox.notebook.effective_leaves()  # those that the ledger has fixed
         return self._timing.should_wait(spare=SPARE) and len(self._held_updates()) < len(leaves)
 
     def _held_updates(self) -> frozenset[int]:
@@ -247,6 +267,7 @@ class Validator:
             return
         except PendingError:  # another proposal may need less; a long transfer reports its own progress
             return
+        # Complete means: with the scores of every validator that this one has heard in time.
         is_complete = {reveal.index for reveal in proposal.reveals} >= self._heard_in_time
         if outcome is not None and (is_complete or self._is_vouched_for(outcome)):
             self._certify(proposal, outcome)
@@ -279,11 +300,13 @@ class Validator:
         """
         config, view = self._chain.config, self._chain.view
         sealed_in = view.seal.at.block_number if view.seal else 0
+        # `authenticate` checks the signatures, and returns the transcript to which the evidence leads.
+        # The `discredited` validators have a proven fault, and their scores do not count.
         if authenticate(config, view.members, proposal, sealed_in, view.discredited) != view.transcript:
             raise VerificationError(
                 f"round {view.round}: the proposal leads to another transcript than the ledger's"
             )
-        openings = held_openings(config, proposal)
+        openings = held_openings(config, proposal)  # of the updates that f + 1 validators have received
         has_all_shards = True
         if scheme_of(config).has_shards:  # a network's update travels in parts
             for opening in openings:  # no early exit: `holds` starts each transfer
@@ -297,23 +320,24 @@ class Validator:
     def _certify(self, proposal: RoundEvidence, outcome: Outcome) -> None:
         """Store the outcome's documents for peers to fetch, and bind this validator to it in the journal."""
         document = proposal.to_bytes()
+        # A network's model is stored in parts. As "loose" ones they are deleted later, unless still needed.
         self._fetcher.shards.loose.note(outcome.model.shards, outcome.round)
         for data in (document, outcome.manifest().to_bytes(), encode_model(outcome.model), *outcome.shards):
             self._blobs.put(data)
         in_journal = self._signing.remembered(CERTIFICATE, self._chain.view.transcript, lambda: document)
-        if in_journal == document:
+        if in_journal == document:  # else the journal has already bound this validator to other evidence
             self._certified = outcome
             self._reporter.report("certify", to_hex(outcome.manifest().hash()))
 
     def _publish_signature(self, outcome: Outcome) -> None:
         """Sign the transcript that the ledger will have after this outcome, and publish that (step 4)."""
-        view = self._chain.view
+        view, own = self._chain.view, self._chain.index
         key = f"signature after {to_hex(view.transcript)}"
         if not self._publisher.is_due(key):
             return
         after = certified_transcript(outcome, view.transcript)
         digest = certificate_digest(view.federation, view.round, after)
         signature = self._signing.remembered(SIGNED, after, lambda: self._signing.signer.sign_digest(digest))
-        statement = Statement(view.round, self._chain.index, self._chain.index, after, signature)
+        statement = Statement(round=view.round, signer=own, index=own, subject=after, signature=signature)
         self._inbox.notebook.take_certificate(statement)
         self._publisher.publish_with_backoff(SIGNATURE, key, statement.to_bytes())

@@ -6,21 +6,23 @@ member's signature, and are worth forging:
   reveal its update while others can still commit to a copy;
 - a new *epoch*, a change of members or rules. After a false one, it would accept a false committee's models.
 
-So the node acts on them only after f + 1 validators, itself not counted, have published that they see the
-same. At most f are Byzantine, so one of them is honest. What they compare is the *transcript*, the contract's
-running hash over all its state changes.
-
-Rules:
-- once a round, each validator publishes the transcript that is final ("settled") on its chain: that of the
-  seal, once no leaf can be forced in any more, and the one with which the next epoch begins, before it does;
-- the validators that count are those of the last epoch that was confirmed, whatever the endpoint lists. The
-  node's journal on disk records which epochs were. At first they are those listed in a federation file;
+So the node acts on them only after f + 1 other validators (members of the committee) *confirm* them. At most
+f are Byzantine, so one of these is honest. What they compare is the *transcript*, the contract's running hash
+over all its state changes. Rules:
+- each validator publishes a transcript when it is final ("settled") on its chain: that of the seal, once no
+  member that was left out can add its leaf any more; and the one with which the next epoch will begin;
+- the validators that count are those of the last confirmed epoch, whatever the endpoint lists. At first that
+  is the epoch of a *federation file*, the list of members and rules that a person gave to the node. Later
+  ones are recorded in the node's journal on disk;
 - of three validators, both others must confirm a seal. One is enough for an epoch, since that epoch may be
   the one that replaces the other;
-- a report counts for the key that made it, and not for a key that replaces it;
-- a node that was away when an epoch began asks its peers for the transcript that they see now
-  (`node.rounds.recovery`). If too few of its validators are left, their signatures under the transcript with
-  which the next epoch began count in their place, whoever passes them on (`membership.announcements`).
+- a confirmation counts for the key that made it, and not for a key that replaces it.
+
+A node that was away when an epoch began has missed the confirmations. It catches up in either of two ways:
+- it asks its peers, and enough validators that it trusts see the same transcript as it does now. The caller,
+  `node.rounds.recovery`, then calls `remember`;
+- it follows *handovers*: each committee's signatures of the transcript with which the next epoch began. Any
+  peer can pass them on, so this works even if the signers have all left (`follow_handovers`).
 """
 
 from __future__ import annotations
@@ -61,10 +63,19 @@ MAX_KEPT: Final = 4
 
 
 class Witnesses:
-    """Collects which transcripts the validators confirm.
+    """Collects which transcripts the validators confirm. Members are named by their index in the registry.
 
-    `named` are the validators listed in the federation files that people gave to this node. If there are
-    none, it believes its endpoint about who founded the federation.
+    Args:
+        chain: the ledger's state as the endpoint shows it (`view`), and its newest block (`head`).
+        inbox: holds the *notebook*, the round's messages that this node has verified.
+        timing: is told since when a quorum is present, since waits for slow members count from then.
+        signing: the journal; `record` writes an entry and `recalled` loads it.
+        publisher: sends a message once, and again if the round stalls.
+        reporter: tells the member what waits.
+        ledger: gives the endpoint's address, for warnings.
+        transport: brings the others' confirmations.
+        named: for each federation file, the hash of its rules and its validators' addresses. Without any, the
+            node believes its endpoint about who founded the federation.
     """
 
     def __init__(
@@ -113,6 +124,7 @@ class Witnesses:
         the endpoint alone, not from `members`.
         """
         transport, view = self._transport, self._chain.view
+        # After a seal, `view.end` is the block in which it became final; validators confirm it at once.
         is_late = self._chain.head > view.end + view.window // 8
         transport.subscribe(SETTLED, self._chain.index)
         for message in transport.receive(SETTLED, self._chain.index):
@@ -133,8 +145,10 @@ class Witnesses:
         One that did only the first may have been killed in between.
         """
         view, notebook = self._chain.view, self._inbox.notebook
-        unrevealed = notebook.effective_leaves().keys() - notebook.openings.keys()
+        with_leaf_on_ledger = notebook.effective_leaves().keys()
+        unrevealed = with_leaf_on_ledger - notebook.openings.keys()  # an opening reveals an update
         present = (self.seeing(view.sealed_transcript) - unrevealed) | {self._chain.index}
+        # Validators that were removed for a proven fault do not count, and the quorum stays as large.
         return quorum(view.committee).without(view.removed).is_met(present)
 
     def publish_settled(self) -> None:
@@ -148,16 +162,16 @@ class Witnesses:
         return self.missing(self.seeing(transcript)) == 0
 
     def confirm_seal(self) -> bool:
-        """Return whether enough validators have published this round's sealed set as final."""
+        """Return whether enough validators have published the transcript of this round's seal as final."""
         return self.of_seal().is_met(self.seeing(self._chain.view.sealed_transcript))
 
     def of_seal(self) -> Threshold[int]:
-        """Return the threshold of other validators that must confirm a seal."""
+        """Return which other validators can confirm a seal, and how many of them must."""
         epoch = self._last_confirmed_epoch()
         others = frozenset(epoch.committee) - {self._chain.index}
         if self._chain.config.is_unanimous and epoch == self._chain.view.epoch:  # a committee of two or three
             return Threshold(others, len(others))
-        return Threshold(others, self.missing(agreeing=()))
+        return Threshold(others, self.missing(agreeing=()))  # f + 1
 
     def seeing(self, transcript: bytes) -> set[int]:
         """Return the members, by index, that have published this transcript as final."""
@@ -172,7 +186,7 @@ class Witnesses:
         return others.missing(agreeing) if others.entitled else 0  # a committee of one has nobody to ask
 
     def confirm_epoch(self) -> bool:
-        """Return whether enough validators confirm the epoch in force, now or earlier."""
+        """Return whether the epoch in force is confirmed; a new confirmation is written to the journal."""
         epoch = self._chain.view.epoch
         if not self._is_in_journal(epoch) and self.confirm(epoch.transcript):
             self.remember()
@@ -185,9 +199,16 @@ class Witnesses:
             self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
 
     def follow_handovers(self, signers: Callable[[Epoch], Collection[int]]) -> None:
-        """Confirm epoch after epoch, while enough validators of the one before are among its `signers`."""
+        """Confirm the epochs that this node has missed, oldest first, as far as their handovers reach.
+
+        Say that epoch 3 is the last confirmed one. If f + 1 of its validators have signed the transcript with
+        which epoch 4 began, that is confirmed. Then epoch 4's validators count in the same way for epoch 5.
+
+        Args:
+            signers: returns the validators of the epoch before a given one whose handovers to it are here.
+        """
         for epoch in self._chain.view.epochs[self._last_confirmed_epoch().number + 1 :]:
-            if self.missing(signers(epoch)):
+            if self.missing(signers(epoch)):  # counts among the committee that was confirmed last
                 return
             self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
 
@@ -196,18 +217,26 @@ class Witnesses:
         self._named |= {validators}
 
     def members(self) -> tuple[bytes, ...]:
-        """Return the addresses by registry index. Until an epoch is confirmed, the previous validators
-        keep their places, so that their messages still count."""
+        """Return the address of each member's key, by index.
+
+        Until the epoch in force is confirmed, the validators of the last confirmed one keep their places, so
+        that their messages still count.
+        """
         confirmed, own = self._last_confirmed_epoch(), self._chain.index
         validators = {index: confirmed.members[index] for index in confirmed.committee if index != own}
         return tuple(validators.get(index, address) for index, address in enumerate(self._chain.view.members))
 
     def warn(self, what_waits: str, needed: int | None = None) -> None:
-        """Report once a round what waits until more validators confirm the chain, and the remedy."""
+        """Report once a round that something waits for confirmations, with the likely cause and a remedy.
+
+        Args:
+            what_waits: begins the sentence, as "the update stays closed" does.
+            needed: how many validators must confirm; by default f + 1.
+        """
         remedy, endpoint = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
         if self._last_confirmed_epoch() != self._chain.view.epoch:
             remedy += ", or the federation file of now with --next if most validators were lost"
-        elif not self._chain.config.has_rounds:  # then nothing waits
+        elif not self._chain.config.has_rounds:  # a contract that only keeps members: nothing waits
             return
         cause = f"Unless they are away, {endpoint} shows another history than theirs: {remedy}"
         if away := self._silent_validators():
@@ -223,6 +252,7 @@ class Witnesses:
         """Return the names of the validators that have been silent for AWAY_SECONDS; none in a simulation."""
         peers = self._transport.sights() if isinstance(self._transport, NodeTransport) else ()
         committee = self._last_confirmed_epoch().committee
+        # `peer.silent` is the seconds since its last message, or None if there has been none.
         silent = (peer for peer in peers if peer.silent is None or peer.silent > AWAY_SECONDS)
         return [peer.name for peer in silent if peer.index in committee]
 
@@ -250,11 +280,13 @@ def settled_transcript(view: FederationState, head: int) -> bytes:
 
     It is that of the seal, or between rounds the one with which an announced epoch will begin.
     """
-    # Until `view.end`, a leaf can still be forced into the seal, or the last certificate be challenged.
-    if view.phase is not Phase.SCORED and head < view.end:
+    # Both an open and a sealed phase begin with some blocks for objections, which last until `view.end`: to
+    # challenge the last certificate, or to add a leaf that the seal lacks. Either changes the transcript.
+    may_object = view.phase is not Phase.SCORED and head < view.end
+    if may_object:
         return EMPTY
     if view.phase is not Phase.OPEN:
         return view.sealed_transcript
-    if view.due and view.next_epoch is not None:
+    if view.due and view.next_epoch is not None:  # an announced epoch begins before the next seal
         return EpochOpening(view.round, view.epoch.number + 1, view.next_epoch.hash()).after(view.transcript)
     return EMPTY

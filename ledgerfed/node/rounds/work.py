@@ -1,4 +1,8 @@
-"""Long work of a node, such as training and transfers, which must not keep the agent from its duties."""
+"""Runs a node's long jobs, such as training and transfers, beside its loop.
+
+The loop, the node's *agent*, has deadlines to meet and must not block. So it starts a job, and looks at the
+job's future in later steps. A real node uses `Threads`; one on a simulated chain uses `AtOnce`.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,7 @@ class Threads:
     def start(self, job: Callable[[], _T]) -> Future[_T]:
         future: Future[_T] = Future()
         future.add_done_callback(lambda _: self._on_done())
-        threading.Thread(target=_run, args=(job, future), daemon=True).start()
+        threading.Thread(target=_run_into, args=(job, future), daemon=True).start()
         return future
 
     def clock(self) -> float:
@@ -44,18 +48,22 @@ class Threads:
 
 
 class AtOnce:
-    """Does each job before it returns, in no time: for a chain that mines only when all nodes wait."""
+    """Does each job before `start` returns, and its clock stands still.
+
+    It is for a simulated chain that mines a block only when all nodes wait, so that a job takes no time.
+    """
 
     def start(self, job: Callable[[], _T]) -> Future[_T]:
         future: Future[_T] = Future()
-        _run(job, future)
+        _run_into(job, future)
         return future
 
     def clock(self) -> float:
         return 0.0
 
 
-def _run(job: Callable[[], _T], future: Future[_T]) -> None:
+def _run_into(job: Callable[[], _T], future: Future[_T]) -> None:
+    """Run a job, and put its result or its error into the future."""
     try:
         future.set_result(job())
     except Exception as error:  # noqa: BLE001 - raised again where the result is read
